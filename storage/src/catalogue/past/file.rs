@@ -22,7 +22,7 @@ impl Past<'_> {
             },
             view::Kind::VersionId(id) => {
                 Ok(match noncurrent::find_version(&self.txn, name, Some((*id).into()))? {
-                    Some(Version::Current(record)) => Some(record),
+                    Some(Version::Current(record)) => Some(*record),
                     Some(Version::Noncurrent(Noncurrent { version: Some(version), .. })) => {
                         Some(old::get(&self.txn, name, version)?.record)
                     }
@@ -51,7 +51,7 @@ impl Past<'_> {
     pub fn version(&self, name: &str, id: Option<VersionId>) -> Result<Option<v1::ListedVersion>, PastError> {
         self.check(Rights::READ, name)?;
         Ok(match noncurrent::find_version(&self.txn, name, id)? {
-            Some(Version::Current(record)) => Some(listed(name, record)),
+            Some(Version::Current(record)) => Some(listed(name, *record)),
             Some(Version::Noncurrent(row)) => {
                 let is_latest = noncurrent::is_latest(&self.txn, name, &row)?;
                 Some(self.listed_noncurrent(name, row, is_latest)?)

@@ -40,7 +40,7 @@ impl Noncurrent {
 
 /// An S3 version.
 pub(in super::super) enum Version {
-    Current(v1::FileRecord),
+    Current(Box<v1::FileRecord>),
     Noncurrent(Noncurrent),
 }
 
@@ -90,7 +90,7 @@ pub(in super::super) fn find_version(
 ) -> Result<Option<Version>, BackendError> {
     let current = file::find(txn, name)?.filter(|record| id.is_none_or(|id| record.version_id() == id));
     Ok(match (current, id) {
-        (Some(record), _) => Some(Version::Current(record)),
+        (Some(record), _) => Some(Version::Current(Box::new(record))),
         (None, Some(id)) => find(txn, name, id)?.map(Version::Noncurrent),
         (None, None) => newest(txn, name, u64::MAX, 1)?.pop().map(Version::Noncurrent),
     })

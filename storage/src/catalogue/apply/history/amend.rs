@@ -36,7 +36,7 @@ pub(super) fn apply(
     }
     let (mut record, old) =
         match noncurrent::find_version(&draft.txn, name, amend.version_id.map(Into::into))? {
-            Some(Version::Current(record)) => (record, None),
+            Some(Version::Current(record)) => (*record, None),
             Some(Version::Noncurrent(Noncurrent { version: Some(version), .. })) => {
                 let old = old::get(&draft.txn, name, version)?;
                 (old.record.clone(), Some(old))

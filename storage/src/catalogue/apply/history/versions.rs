@@ -80,7 +80,7 @@ pub(super) fn remove(
         return Ok(Applied::NotFound);
     };
     let (record, is_latest) = match &version {
-        Version::Current(record) => (Some(record.clone()), true),
+        Version::Current(record) => (Some((**record).clone()), true),
         Version::Noncurrent(row) => {
             let old = row.version.map(|version| old::get(&draft.txn, name, version)).transpose()?;
             (old.map(|old| old.record), noncurrent::is_latest(&draft.txn, name, row)?)
