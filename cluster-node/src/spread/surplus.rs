@@ -46,7 +46,10 @@ impl Spread {
 
     /// With `copies all`, the leader plans only when it is told to.
     async fn announce_arbiter(&self) {
-        while self.provision.is_arbiter {
+        if !self.provision.is_arbiter {
+            return;
+        }
+        loop {
             let leader = self.raft.view().borrow().leader;
             match leader.filter(|_| !self.copies.catalogue.placement().is_arbiter(self.copies.node)) {
                 Some(leader) if leader == self.copies.node => self.plan_due.notify_one(),
