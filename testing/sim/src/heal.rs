@@ -83,7 +83,7 @@ pub async fn judge(
     if description.nodes.iter().filter_map(|node| node.report.as_ref()).any(|report| report.bad_found > 0) {
         state.counter.happened("damage found by a node");
     }
-    mounts::check(&client, &state).await?;
+    mounts::check(&client, &state, setup.collect_every).await?;
     lasting.check(&client, &state.counter).await?;
     wait_until_equal(&client, setup.nodes + setup.spares, Instant::now() + RECOVERY_TIMEOUT).await?;
     snapshots::check(&client, ledger, &state).await?;

@@ -199,10 +199,14 @@ fn empty(volume: &Volume) -> Edit {
     })
 }
 
-/// Reads the log once all faults are over.
-pub async fn check(client: &Client, state: &RunState) -> Result<()> {
+/// Reads the log once all faults are over, and the chunks that only a deleted copy would have named are freed.
+pub async fn check(client: &Client, state: &RunState, collect_every: Duration) -> Result<()> {
     let count = state.mounts.appended.borrow().len();
     if count > 0 {
+        client.copy(LOG, COPY, None).await?;
+        client.delete(COPY, None).await?;
+        client.purge(COPY).await?;
+        sleep(2 * collect_every + Duration::from_secs(1)).await;
         let (info, content) = client.get_bytes(LOG, 1 << 20).await?;
         state.mounts.check(&content, info.blake3, count)?;
         state.counter.happened("appends of mounts compared");
