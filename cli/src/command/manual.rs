@@ -114,14 +114,14 @@ mod tests {
         }
     }
 
-    /// Every command has its own page, subcommands included, and the pages show the examples.
+    /// Every command that help shows has its own page, subcommands included, and the pages show the examples.
     #[test]
     fn a_page_each() {
         let mut command = Arguments::command();
         command.build();
         let pages = all(&command);
         let names: Vec<&str> = pages.iter().map(|(name, _)| name.as_str()).collect();
-        assert_eq!(pages.len(), built().len());
+        assert_eq!(pages.len(), built().iter().filter(|(_, command)| !command.is_hide_set()).count());
         for name in ["gossamer.1", "gossamer-put.1", "gossamer-node-remove.1", "gossamer-config-set.1"] {
             assert!(names.contains(&name), "{name} is not in {names:?}");
         }
