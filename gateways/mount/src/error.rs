@@ -25,7 +25,10 @@ pub enum Error {
     /// The system refused to mount or unmount.
     #[error("{0}: {why}", why = .1.to_string().trim_end())]
     System(PathBuf, io::Error),
-    /// The folder is a file, or is missing and cannot be made.
+    /// A file has the name of the folder.
+    #[error("{0} is a file; only a folder can be mounted")]
+    IsFile(String),
+    /// The folder is missing and cannot be made.
     #[error("{0}: no such folder in the store")]
     NoFolder(String),
     /// There is no cluster, or no majority.

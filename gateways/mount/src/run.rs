@@ -1,5 +1,6 @@
 //! Starts and stops a mount.
 
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use gossamer_client::mount::{Edit, Lease, MountError, Session, Volume};
@@ -18,6 +19,7 @@ use crate::{Access, Config, Error, MountPoint, upkeep};
 pub struct Mount {
     fs: Arc<FileSystem>,
     connection: Connection,
+    path: PathBuf,
     _upkeep: JoinSet<()>,
 }
 
@@ -40,7 +42,8 @@ impl Mount {
         progress: &dyn Progress,
     ) -> Result<Mount, Error> {
         let volume = config.open(&client).await?;
-        let at = point.path().display().to_string();
+        let path = point.path().to_owned();
+        let at = path.display().to_string();
         let mut session = match config.access {
             Access::ReadOnly => None,
             access => match volume.begin(&config.machine, &at).await {
@@ -65,7 +68,7 @@ impl Mount {
             }
             let fs = Arc::new(FileSystem::new(config, at, volume, session.clone()));
             let connection = Connection::open(&fs, point).await?;
-            Ok(Mount { _upkeep: upkeep::start(&fs), fs, connection })
+            Ok(Mount { _upkeep: upkeep::start(&fs), fs, connection, path })
         };
         let connected = Box::pin(connected).await;
         if let (Err(_), Some(session)) = (&connected, session) {
@@ -73,6 +76,11 @@ impl Mount {
             let _ = session.end().await;
         }
         connected
+    }
+
+    /// The absolute path of the mount point.
+    pub fn path(&self) -> &Path {
+        &self.path
     }
 
     /// Waits until the mount cannot go on.
@@ -90,7 +98,7 @@ impl Mount {
 
     /// Unmounts, stores all that was written, and gives up the leases. Programs that still have files open get errors.
     pub async fn stop(self) -> Result<(), Error> {
-        let Mount { fs, connection, _upkeep } = self;
+        let Mount { fs, connection, _upkeep, .. } = self;
         let unmounted = connection.unmount().await;
         fs.state().is_stopping = true;
         let stored = fs.commit_all().await.and(fs.settle().await);
@@ -122,7 +130,8 @@ async fn prepare_folder(volume: &Volume, config: &Config, session: Option<&Sessi
     let session = match (volume.lookup(config.root(), None).await?.0, session) {
         (Some(found), _) if found.entry().is_folder() => return Ok(()),
         (None, Some(session)) => session,
-        _ => return Err(Error::NoFolder(folder.clone())),
+        (Some(_), _) => return Err(Error::IsFile(config.root().to_owned())),
+        (None, None) => return Err(Error::NoFolder(folder.clone())),
     };
     let made = if path::is_top(config.root()) {
         session.create(folder, &Edit::new(plain_folder(folder).metadata)).await.map(drop)

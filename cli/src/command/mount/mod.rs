@@ -37,7 +37,7 @@ async fn serve(common: &Common, args: &args::Mount, shutdown: &CancellationToken
     } else if !common.quiet {
         tell!("{} is mounted at {}", args.folder, args.at.display());
     }
-    let mut program = match Program::start(&args.program) {
+    let mut program = match Program::start(&args.program, mount.path()) {
         Ok(program) => program,
         Err(failure) => return mount.stop().await.map_err(Failure::from).and(Err(failure)),
     };

@@ -48,12 +48,16 @@ pub(super) fn check(words: &[OsString], mount_point: &Path) -> Result<(), Failur
 impl Program {
     /// Must be called on the main thread: the kernel kills the program when the thread ends that has started it.
     #[allow(unsafe_code, reason = "the standard library has no safe way to let a child die with its parent")]
-    pub(super) fn start(words: &[OsString]) -> Result<Program, Failure> {
+    pub(super) fn start(words: &[OsString], mount_point: &Path) -> Result<Program, Failure> {
         let Some((name, arguments)) = words.split_first() else {
             return Ok(Program { child: None, group: None });
         };
         let mut command = Command::new(name);
         command.args(arguments).env_remove("NOTIFY_SOCKET");
+        // Our working directory may be the one that the mount hides. Its path leads into the mount.
+        if env::current_dir().is_ok_and(|dir| dir == mount_point) {
+            command.current_dir(mount_point);
+        }
         secret::remove_hidden_arguments(&mut command);
         let has_group = !io::stdin().is_terminal();
         if has_group {

@@ -6,7 +6,7 @@ import os
 import signal
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import chdir, closing
 from pathlib import Path
 
 from mounts import begin, errno_of, gossamer, mount, start, wait
@@ -82,6 +82,15 @@ def takeover() -> None:
     assert all(Path(f"b/app/{number}").read_text() == str(number) for number in range(50))
 
 
+def started_in_the_mount_point() -> None:
+    os.mkdir("here")
+    with chdir("here"):
+        assert b"is a file" in gossamer("mount", "try/first", ".", code=1)
+        gossamer("mount", "try/here/", ".", "--", "sh", "-c", "echo stored >f")
+    assert not os.listdir("here") and gossamer("cat", "try/here/f") == b"stored\n"
+
+
 begin()
+started_in_the_mount_point()
 locks()
 takeover()
