@@ -1,5 +1,6 @@
 //! Runs one seed: founds a cluster, lets clients work during faults, undoes all faults, and judges what was seen.
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::{Duration, SystemTime};
 
@@ -36,6 +37,8 @@ use crate::world::{self, Connections};
 const MAX_SIMULATED_TIME: Duration = Duration::from_secs(400);
 /// Maximum disk usage, bytes: overwritten data must be freed, so no machine needs more.
 const MAX_DISK_BYTES: u64 = 2 << 30;
+/// How long a node may take to notice that a chunk disk is back.
+const DISK_RETURN_TIME: Duration = Duration::from_secs(2);
 /// How long the clients of the judge and of the administrator wait without progress.
 const JUDGE_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -84,7 +87,15 @@ pub fn seed(seed: u64, set_time: &mut dyn FnMut(Duration)) -> Result<Outcome> {
     let state = clients(&mut sim, &setup, &connections, &removals, &lasting, &ledger, &mut random);
     let cluster =
         SimulatedCluster { servers, connections, ledger: ledger.clone(), counter: counter.clone(), removals };
-    let mut run = Run { setup, state, ledger, counter, durable: DurabilityChecker::default(), set_time };
+    let mut run = Run {
+        setup,
+        state,
+        ledger,
+        counter,
+        durable: DurabilityChecker::default(),
+        one_disk_until: BTreeMap::new(),
+        set_time,
+    };
     let ran = run.drive(&mut sim, cluster, plan);
     let simulated = sim.elapsed();
     // Shutting down may cause panics, too, and they count.
@@ -187,6 +198,8 @@ struct Run<'a> {
     ledger: Ledger,
     counter: Counter,
     durable: DurabilityChecker,
+    /// Until when a host may have a single chunk disk. If a sync fails on that one, the host has no room.
+    one_disk_until: BTreeMap<String, Duration>,
     set_time: &'a mut dyn FnMut(Duration),
 }
 
@@ -228,7 +241,12 @@ impl Run<'_> {
 
     /// Simulates one step, and checks what must hold after it.
     fn step(&mut self, sim: &mut Sim<'_>, nemesis: &Nemesis) -> Result<()> {
-        self.state.see_full(nemesis.is_full(), sim.elapsed());
+        self.one_disk_until.retain(|_, until| sim.elapsed() < *until);
+        self.one_disk_until.extend(
+            nemesis.short_of_a_chunk_disk().map(|host| (host.clone(), sim.elapsed() + DISK_RETURN_TIME)),
+        );
+        let may_lack_disks = self.one_disk_until.keys().any(|host| nemesis.is_sync_failing(host));
+        self.state.see_full(nemesis.is_full() || may_lack_disks, sim.elapsed());
         nemesis.revive(sim);
         sim.step().map_err(|error| anyhow!("a host failed: {error}"))?;
         (self.set_time)(sim.elapsed());
