@@ -93,7 +93,7 @@ pub fn seed(seed: u64, set_time: &mut dyn FnMut(Duration)) -> Result<Outcome> {
         ledger,
         counter,
         durable: DurabilityChecker::default(),
-        one_disk_until: BTreeMap::new(),
+        disk_out_until: BTreeMap::new(),
         set_time,
     };
     let ran = run.drive(&mut sim, cluster, plan);
@@ -198,8 +198,8 @@ struct Run<'a> {
     ledger: Ledger,
     counter: Counter,
     durable: DurabilityChecker,
-    /// Until when a host may have a single chunk disk. If a sync fails on that one, the host has no room.
-    one_disk_until: BTreeMap<String, Duration>,
+    /// Until when a fault may keep a chunk disk from a host. Two such faults may leave the host without room.
+    disk_out_until: BTreeMap<(String, &'static str), Duration>,
     set_time: &'a mut dyn FnMut(Duration),
 }
 
@@ -241,11 +241,11 @@ impl Run<'_> {
 
     /// Simulates one step, and checks what must hold after it.
     fn step(&mut self, sim: &mut Sim<'_>, nemesis: &Nemesis) -> Result<()> {
-        self.one_disk_until.retain(|_, until| sim.elapsed() < *until);
-        self.one_disk_until.extend(
-            nemesis.short_of_a_chunk_disk().map(|host| (host.clone(), sim.elapsed() + DISK_RETURN_TIME)),
-        );
-        let may_lack_disks = self.one_disk_until.keys().any(|host| nemesis.is_sync_failing(host));
+        self.disk_out_until.retain(|_, until| sim.elapsed() < *until);
+        self.disk_out_until
+            .extend(nemesis.chunk_disk_faults().map(|fault| (fault, sim.elapsed() + DISK_RETURN_TIME)));
+        let hosts = self.disk_out_until.keys().map(|(host, _)| host);
+        let may_lack_disks = hosts.clone().zip(hosts.skip(1)).any(|(host, next)| host == next);
         self.state.see_full(nemesis.is_full() || may_lack_disks, sim.elapsed());
         nemesis.revive(sim);
         sim.step().map_err(|error| anyhow!("a host failed: {error}"))?;

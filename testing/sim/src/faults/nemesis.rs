@@ -100,17 +100,15 @@ impl Nemesis {
         self.lanes.iter().flat_map(|lane| &lane.active).any(|active| matches!(active.fault, Fault::Full(_)))
     }
 
-    /// The hosts that may have only one of their two chunk disks now.
-    pub fn short_of_a_chunk_disk(&self) -> impl Iterator<Item = &String> {
+    /// The faults that may take one chunk disk from a host now, as pairs of host and name.
+    pub fn chunk_disk_faults(&self) -> impl Iterator<Item = (String, &'static str)> {
         self.active_faults().flat_map(|active| match &active.fault {
-            Fault::ChunkDisk(hosts, _) => &hosts[..],
-            _ => &[],
+            Fault::ChunkDisk(hosts, mishap) => {
+                hosts.iter().map(|host| (host.clone(), mishap.name())).collect()
+            }
+            Fault::FailSync(host, _) => vec![(host.clone(), "fault: failing sync")],
+            _ => Vec::new(),
         })
-    }
-
-    /// Whether a sync on any disk of this host is about to fail, or has just failed.
-    pub fn is_sync_failing(&self, host: &str) -> bool {
-        self.active_faults().any(|active| matches!(&active.fault, Fault::FailSync(other, _) if other == host))
     }
 
     /// Whether a chunk disk is about to fail, or has just failed.
