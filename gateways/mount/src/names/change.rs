@@ -215,7 +215,9 @@ impl FileSystem {
             return Ok(None);
         };
         let kept = async {
-            let file = &self.refresh(id, Freshness::Current, Detail::File).await?.ok_or(Errno::STALE)?;
+            let paths = self.paths.read().await;
+            let file =
+                &self.refresh_in(&paths, id, Freshness::Current, Detail::File).await?.ok_or(Errno::STALE)?;
             self.send(evictions, |session| async move { session.keep(file).await }).await
         };
         match kept.await {

@@ -136,7 +136,7 @@ impl FileSystem {
         self.refresh_in(&self.paths.read().await, id, freshness, detail).await
     }
 
-    async fn refresh_in(
+    pub(super) async fn refresh_in(
         &self,
         _: &StablePaths<'_>,
         id: NodeId,
