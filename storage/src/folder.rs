@@ -40,6 +40,7 @@ use std::path::{Path, PathBuf};
 use gossamer_records::level::{self, Wish};
 use gossamer_world::World;
 use gossamer_world::files::Lock;
+use gossamer_world::small_file::replace_line;
 pub use gossamer_world::small_file::{read, read_bytes, replace, replace_unsynced};
 
 use self::barred::Barred;
@@ -266,7 +267,8 @@ impl Folder {
     /// Makes the next opening of the stores rebuild the catalogue instead of trusting it, for example because it or a sync has failed.
     pub fn distrust(&mut self) -> Result<(), FolderError> {
         self.trusted = false;
-        self.write("running", DISTRUSTED_MARKER)
+        replace_line(&self.world, &self.dir, "running", DISTRUSTED_MARKER)
+            .map_err(|error| FolderError::Io(self.dir.join("running"), error))
     }
 
     /// Stores durably which cluster the node has joined, and its id there.

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::World;
-use crate::files::{File, Mode};
+use crate::files::{File, Mode, is_full};
 
 /// Maximum number of bytes that [`read`] returns.
 pub const TEXT_BYTES: usize = 4096;
@@ -43,6 +43,21 @@ pub fn replace(world: &World, dir: &Path, name: &str, content: impl AsRef<[u8]>)
     write_new(world, dir, name, content.as_ref())?.sync_data()?;
     world.files.rename(&new(dir, name), &dir.join(name))?;
     world.files.sync_dir(dir)
+}
+
+/// Replaces a file of one short line like [`replace`]. On a full disk, it overwrites the line in place, which takes neither a block nor an
+/// inode. After a crash, the end of a longer former line may then follow the new one.
+pub fn replace_line(world: &World, dir: &Path, name: &str, line: &str) -> io::Result<()> {
+    match replace(world, dir, name, line) {
+        Err(error) if is_full(&error) => {
+            let file = world.files.open(&dir.join(name), Mode::Write).or(Err(error))?;
+            file.write_all_at(line.as_bytes(), 0)?;
+            file.set_len(line.len() as u64)?;
+            file.sync_data()?;
+            world.files.sync_dir(dir)
+        }
+        replaced => replaced,
+    }
 }
 
 /// Replaces a file without syncing it: after a power failure it may have the old content, or be damaged.

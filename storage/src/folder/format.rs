@@ -7,6 +7,7 @@
 use std::path::{Path, PathBuf};
 
 use gossamer_world::World;
+use gossamer_world::small_file::replace_line;
 
 use super::{FolderError, barred, read, replace};
 
@@ -75,10 +76,14 @@ impl Format {
 
     fn write(&self, number: u32) -> Result<(), FolderError> {
         let text = format!("{FORMAT_PREFIX}{number}\n");
-        if self.text()?.as_ref() == Some(&text) {
-            return Ok(());
-        }
-        replace(&self.world, &self.dir, "format", text).map_err(|error| FolderError::Io(self.path(), error))
+        let written = match self.text()? {
+            Some(former) if former == text => return Ok(()),
+            Some(former) if former.len() == text.len() => {
+                replace_line(&self.world, &self.dir, "format", &text)
+            }
+            _ => replace(&self.world, &self.dir, "format", text),
+        };
+        written.map_err(|error| FolderError::Io(self.path(), error))
     }
 
     fn text(&self) -> Result<Option<String>, FolderError> {

@@ -321,3 +321,19 @@ async fn higher_level() {
     assert!(matches!(refused, Err(FolderError::Newer { found: 2, known: 1, .. })));
     assert!(Folder::open_up_to(&world, dir.path(), 2).is_ok());
 }
+
+/// The level can rise on a full disk, and the next start learns that it must not trust the catalogue.
+#[test]
+fn on_a_full_disk() {
+    let (disk, dir) = (gossamer_world::memory::Memory::new(), Path::new("/node"));
+    let world = World { files: std::sync::Arc::new(disk.clone()), ..World::real() };
+    let mut folder = Folder::open(&world, dir).unwrap();
+    folder.write("running", "the id of this boot of the machine").unwrap();
+    disk.set_capacity(disk.used());
+    assert!(folder.keep_ports(1, 2).is_err());
+    folder.format().blocking_raise(level::HIGHEST).unwrap();
+    folder.distrust().unwrap();
+    disk.crash();
+    assert!(folder.format().has_reached(level::HIGHEST).unwrap());
+    assert_eq!(read(&world, &dir.join("running")).unwrap().unwrap(), DISTRUSTED_MARKER);
+}
