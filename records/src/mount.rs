@@ -15,6 +15,8 @@ use crate::v1::{self, MountRefusal};
 pub const MAX_SESSIONS: usize = 1024;
 /// Maximum number of file leases in a cluster.
 pub const MAX_LEASES: u32 = 65_536;
+/// The mounts of one key get at most the cluster's sessions and leases divided by this, so that they cannot shut the others out.
+pub const KEY_SHARE_DIVISOR: u32 = 4;
 /// Maximum number of temporary files of one session. They are all removed by the entry that ends it.
 pub const MAX_TEMPORARY_FILES: u32 = 4096;
 /// Maximum number of records in a folder that moves in one step.

@@ -35,7 +35,7 @@ pub(super) fn acquire(
     } else {
         let before = mount::lease(&draft.txn, lease)?;
         if before.is_none() {
-            if draft.head.mounts.all().map(|session| session.file_leases).sum::<u32>() >= MAX_LEASES {
+            if session::is_used_up(draft, own.by, MAX_LEASES, |session| session.file_leases) {
                 return Ok(MountRefusal::TooMany.into());
             }
             own.file_leases += 1;

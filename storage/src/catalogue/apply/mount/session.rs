@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use gossamer_records::mount::{LABEL_BYTES, MAX_SESSIONS, MAX_TEMPORARY_FILES, inode};
+use gossamer_records::mount::{KEY_SHARE_DIVISOR, LABEL_BYTES, MAX_SESSIONS, MAX_TEMPORARY_FILES, inode};
 use gossamer_records::name::{self, internal};
-use gossamer_records::rights::Rights;
+use gossamer_records::rights::{MEMBER, Rights};
 use gossamer_records::v1::{self, MountRefusal};
 use prost::Message;
 
@@ -32,7 +32,7 @@ pub(super) fn begin(
     {
         return Ok(Applied::Invalid);
     }
-    if draft.head.mounts.all().len() >= MAX_SESSIONS {
+    if is_used_up(draft, context.by, MAX_SESSIONS as u32, |_| 1) {
         return Ok(MountRefusal::TooMany.into());
     }
     store(
@@ -48,6 +48,18 @@ pub(super) fn begin(
         },
     )?;
     Ok(Applied::Configured)
+}
+
+/// Whether all sessions together have reached a limit, or those of this key their share of it.
+pub(super) fn is_used_up(
+    draft: &Draft<'_>,
+    key: u64,
+    limit: u32,
+    used: fn(&v1::MountSession) -> u32,
+) -> bool {
+    let by_all: u32 = draft.head.mounts.all().map(used).sum();
+    let by_key: u32 = draft.head.mounts.all().filter(|session| session.by == key).map(used).sum();
+    by_all >= limit || (key != MEMBER && by_key >= limit / KEY_SHARE_DIVISOR)
 }
 
 /// Ends a session for its own key, or for an owner of its folder.
