@@ -170,7 +170,8 @@ impl Copies {
             None => is_back(KnownBug::DrainedWithoutPlacement),
             Some(duty) => duty == Duty::Draining,
         };
-        let is_empty = self.chunks.is_settled() && self.chunks.surplus_bytes() == 0;
+        let is_empty =
+            !self.chunks.has_unused_disk() && self.chunks.is_settled() && self.chunks.surplus_bytes() == 0;
         // A Raft snapshot may just have removed all references.
         is_draining && is_empty && Arc::ptr_eq(&placement, &self.catalogue.placement())
     }

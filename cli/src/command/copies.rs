@@ -108,7 +108,7 @@ async fn drain_and_wait(common: &Common, client: &Client, id: u64) -> Result<(),
                     ""
                 };
                 tell!("gossamer: node {id} has {} left{hint}", size::bytes(bytes));
-                told = Instant::now();
+                (told, heard) = (Instant::now(), Instant::now());
             }
             _ => heard = Instant::now(),
         }

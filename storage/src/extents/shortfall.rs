@@ -88,6 +88,11 @@ impl Chunks {
         undo.measured.filter(|_| undo.unused_disks == 0).map_or(0, |measured| measured.bytes.min(most))
     }
 
+    /// Returns whether a listed chunk disk may have chunks that the index lacks.
+    pub(crate) fn has_unused_disk(&self) -> bool {
+        locked(&self.undo).unused_disks > 0
+    }
+
     /// Notes how many listed chunk disks are out, or not open yet.
     pub(crate) fn note_unused_disks(&self, count: usize) {
         locked(&self.undo).unused_disks = count;
