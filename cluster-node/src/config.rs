@@ -127,6 +127,7 @@ impl From<&Config> for open::Config {
             backend: config.backend,
             segment_bytes: config.segment_bytes,
             reserve_bytes: config.reserve_bytes,
+            progress: open::Progress::default(),
         }
     }
 }

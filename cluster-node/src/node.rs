@@ -124,7 +124,9 @@ async fn live(
         // The node has given up its former place in the cluster, and a crash came before the folder was unbarred.
         folder.unbar()?;
     }
-    let storage = open::storage(&config, folder).await?;
+    let opening = open::Config::from(&config);
+    let progress = opening.progress.clone();
+    let storage = admission.reporting(&progress, Box::pin(open::storage(opening, folder))).await?;
     // If the log was set aside, the node has a new identity.
     let admission = AdmissionClient { identity: folder.identity().clone(), ..admission };
     let as_barred = |member: &Member| BarredNode {
@@ -155,8 +157,8 @@ async fn live(
     tracing::info!(node = member.node_id, cluster = member.cluster_name, "in the cluster");
     config.member.send_replace(Some(member.clone()));
     let as_barred = as_barred(&member);
-    let starting = Node::start(config.clone(), folder, storage, calls, member, channels, admission);
-    let node = match Box::pin(starting).await {
+    let starting = Node::start(config.clone(), folder, storage, calls, member, channels, admission.clone());
+    let node = match admission.reporting(&progress, Box::pin(starting)).await {
         Ok(node) => node,
         Err(error) => return Err(distrust_if_needed(error, folder)),
     };

@@ -26,6 +26,13 @@ pub enum Outage {
     NotFounded,
     /// The node beside the queue server is still starting, and no other has connected.
     Starting,
+    /// A member that is needed takes a while to open its folder.
+    Opening {
+        /// What messages call it.
+        label: String,
+        /// How far it is.
+        progress: String,
+    },
     /// No node has connected to the queue server.
     NoNode,
     /// So many voters are silent that the others are no majority.
@@ -61,6 +68,20 @@ pub struct SilentVoter {
 impl Outage {
     /// What keeps the cluster from working, if anything does.
     pub fn of(description: &Description) -> Option<Outage> {
+        let outage = Outage::of_reports(description)?;
+        let is_needed = |node: u64| match &outage {
+            Outage::Starting | Outage::NoNode => true,
+            Outage::NoMajority { silent, .. } => silent.iter().any(|voter| voter.id == node),
+            _ => false,
+        };
+        let opening = description.starting.iter().find(|report| is_needed(report.node));
+        Some(opening.map_or(outage, |report| Outage::Opening {
+            label: MachineNames::of(description).node(report.node),
+            progress: report.progress.clone(),
+        }))
+    }
+
+    fn of_reports(description: &Description) -> Option<Outage> {
         if description.node_starting && description.nodes.is_empty() {
             return Some(Outage::Starting);
         }
@@ -300,5 +321,16 @@ mod tests {
         assert!(
             matches!(Outage::of(&lab), Some(Outage::NoMajority { silent, voters: 3, .. }) if silent.len() == 2)
         );
+    }
+
+    /// Nobody is told to start a voter that is starting, or to recover without it.
+    #[test]
+    fn a_voter_that_is_starting() {
+        let told = |node| {
+            let starting = vec![crate::v1::StartReport { node, progress: "step 1".to_owned() }];
+            Outage::of(&Description { starting, ..cluster(3, &[1], 0) }).unwrap().to_string()
+        };
+        assert_eq!(told(2), "node 2 is still starting (step 1)");
+        assert!(told(9).contains("start them again"));
     }
 }

@@ -7,7 +7,7 @@
 //! - `nodes`: what nodes have reported; `clock`: what their clocks show; `voters`, `machine_names`: what is remembered of them
 //! - `founding`: which cluster this is, and who may found it; `recoveries`: whether the queue server follows a recovery
 //! - `refused_members`: the queue servers of members that were refused because of a recovery
-//! - `probe`: finds out whether reads and writes succeed
+//! - `probe`: finds out whether reads and writes succeed; `starting`: which members are opening their folders
 //! - `recent`: addresses that are listed in descriptions for some time
 //! - `guest`: what clients of other clusters may do
 //! - `token`: adopts the new token when the old one was replaced; `former_token`: what clients with the old one may still do
@@ -48,6 +48,7 @@ mod recoveries;
 mod refused_members;
 mod request_memory;
 mod server;
+mod starting;
 mod supervisor;
 mod token;
 mod voters;
@@ -158,6 +159,7 @@ async fn open_and_serve(
         refused_members: RefusedMembers::new(config.leaders_beside),
         unencrypted: RecentAddresses::new(UNENCRYPTED_WARNING_TIME),
         is_node_starting: config.is_node_starting,
+        starting: starting::StartingNodes::default(),
         insecure: config.insecure,
         pages: config.pages,
         certificate: config.certificate,

@@ -13,7 +13,7 @@ use gossamer_proto::source::Source;
 use gossamer_proto::v1::work_server::{Work, WorkServer};
 use gossamer_proto::v1::{
     Barred, Beat, Code, EnterAnswer, EnterRequest, Failure, FromNode, Hello, Join, KnownVoter, KnownVoters,
-    Outcome, Task, ToNode, from_node, outcome, task,
+    Outcome, StartNoted, StartReport, Task, ToNode, from_node, outcome, task,
 };
 use prost::Message;
 use tokio::time::{Instant, timeout};
@@ -100,6 +100,12 @@ impl Work for NodeService {
     async fn recall(&self, request: tonic::Request<KnownVoters>) -> Result<Response<KnownVoters>, Status> {
         self.0.check_target(request.metadata())?;
         Ok(Response::new(self.0.voters.exchange(request.into_inner())))
+    }
+
+    async fn note_start(&self, request: tonic::Request<StartReport>) -> Result<Response<StartNoted>, Status> {
+        self.0.check_target(request.metadata())?;
+        self.0.starting.note(request.get_ref());
+        Ok(Response::new(StartNoted {}))
     }
 
     async fn steal(
@@ -216,7 +222,9 @@ async fn ask_leader(
     let answer = answer.ok_or_else(|| Failure::new(Code::Unavailable, "the queue server stops"))?;
     match answer.failure {
         Some(failure) => wait_or_fail(match Outage::of(&server.describe()) {
-            Some(outage @ Outage::NoMajority { .. }) => Failure { message: outage.to_string(), ..failure },
+            Some(outage @ (Outage::NoMajority { .. } | Outage::Opening { .. })) => {
+                Failure { message: outage.to_string(), ..failure }
+            }
             _ => failure,
         }),
         None => joined(answer.outcome),

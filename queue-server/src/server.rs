@@ -28,6 +28,7 @@ use crate::queue::{ClientId, Queue, Submission};
 use crate::recent::RecentAddresses;
 use crate::recoveries::Recoveries;
 use crate::refused_members::RefusedMembers;
+use crate::starting::StartingNodes;
 use crate::supervisor::Referrals;
 use crate::voters::Voters;
 
@@ -46,6 +47,7 @@ pub(crate) struct Server {
     pub(crate) trust: Trust,
     /// Clients that have a token, but do not encrypt.
     pub(crate) unencrypted: RecentAddresses,
+    pub(crate) starting: StartingNodes,
     /// Whether a node in the same process is starting.
     pub(crate) is_node_starting: Arc<dyn Fn() -> bool + Send + Sync>,
     /// Whether the cluster admits any client on the network.
@@ -87,6 +89,7 @@ impl Server {
             cluster_name: cluster.map(|cluster| cluster.name).unwrap_or_default(),
             node_starting: nodes.is_empty() && (self.is_node_starting)(),
             nodes,
+            starting: self.starting.reports(),
             remembered_names: self.machine_names.all().into_iter().collect(),
             queue: Some(queue),
             known_index: state.nodes.known_index(),

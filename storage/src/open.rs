@@ -1,5 +1,7 @@
 //! Opens a folder's log, snapshots, extents and catalogue, and decides which of them can be trusted.
 
+mod progress;
+
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
@@ -9,6 +11,8 @@ use gossamer_records::limits;
 use gossamer_world::World;
 use gossamer_world::files::Mode;
 
+pub use self::progress::Progress;
+use self::progress::Step;
 use super::ballast::Ballasted;
 use super::catalogue::Catalogue;
 use super::changes::Changes;
@@ -37,6 +41,8 @@ pub struct Config {
     pub segment_bytes: u64,
     /// Disk space in bytes that is kept for log, catalogue and deletes.
     pub reserve_bytes: u64,
+    /// Receives how far the opening is.
+    pub progress: Progress,
 }
 
 /// Store that holds the catalogue.
@@ -193,12 +199,14 @@ async fn open(config: &Config, folder: &Folder) -> Result<Storage, OpenError> {
     }
     let log_config =
         log::Config { segment_bytes: config.segment_bytes, cache_bytes: limits::LOG_CACHE_BYTES };
+    config.progress.begin(Step::Log);
     let log = Log::open(&config.world, &log_dir, log_config).await?;
     let (config, world) = (config.clone(), config.world.clone());
     let (trusted, after_crash) = (folder.is_trusted(), !folder.ended_well());
     let (purged, log_end) = (log.indexes().start, log.indexes().end);
     let blocking = world.blocking;
     let rest = blocking.run(move || -> Result<_, OpenError> {
+        config.progress.begin(Step::Catalogue);
         if !trusted {
             can_rebuild(&world, &dir.join("snapshots"), purged)?;
         }
@@ -207,6 +215,8 @@ async fn open(config: &Config, folder: &Folder) -> Result<Storage, OpenError> {
         let (gate, chunks, catalogue, changes) = without_panic(|| -> Result<_, OpenError> {
             let (store, changes) = open_backend(&config, &dir.join("catalogue"), trusted, log_end)?;
             let gate = Gate::new(store);
+            config.progress.count_rows_of(&gate);
+            config.progress.begin(Step::Chunks);
             let chunks = disks.open_chunks(gate.clone(), settings)?;
             let catalogue = Catalogue::open(gate.clone(), chunks.clone())?.with_changes(changes.clone());
             let catalogue = Arc::new(catalogue);
@@ -215,10 +225,12 @@ async fn open(config: &Config, folder: &Folder) -> Result<Storage, OpenError> {
             }
             Ok((gate, chunks, catalogue, changes))
         })?;
+        config.progress.begin(Step::Snapshot);
         // This may replace all rows, and then sled may fail, too.
         let snapshots = without_panic(|| open_snapshots(&world, &dir.join("snapshots"), &catalogue, purged))?;
         let rows = dir.join("catalogue").join(on_disk::ROWS_DIR);
         chunks.charge_to_reserve(vec![rows, dir.join("catalogue/changes"), dir.join("snapshots")]);
+        config.progress.begin(Step::Replay);
         Ok((snapshots, chunks, disks, catalogue, changes, gate))
     });
     match rest.await {

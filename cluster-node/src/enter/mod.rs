@@ -4,7 +4,7 @@
 //! # Layout
 //! - `newcomer`: for a node that is not yet a member; `member`: asks whether this node is still a member; `shut_out`: answers that question
 //!   if queue servers refuse the node's connections
-//! - [`recall`]: exchanges with queue servers what is remembered of voters
+//! - [`recall`]: exchanges with queue servers what is remembered of voters; `slow_start`: tells them how far the start is
 //! - [`suspended`]: the way back for a node whose folder was set back; `all_there`: the way back if that happened to a majority
 
 mod all_there;
@@ -12,6 +12,7 @@ mod member;
 mod newcomer;
 pub mod recall;
 mod shut_out;
+mod slow_start;
 pub mod suspended;
 
 use std::collections::BTreeMap;

@@ -212,6 +212,11 @@ fn silent(description: &Description, state: &ClusterState<'_>) -> Vec<Concern> {
     let heard: BTreeMap<u64, &NodeState> =
         description.nodes.iter().filter_map(|node| Some((node.report.as_ref()?.id, node))).collect();
     let concern = |id: &u64| {
+        if let Some(report) = description.starting.iter().find(|report| report.node == *id) {
+            let (what, next) =
+                (format!("{} is still starting", state.names.node(*id)), report.progress.clone());
+            return Concern { about: About::Node, severity: state.severity_of_losing(*id), what, next };
+        }
         let votes = state.best.voters.contains(id);
         let start = match heard.get(id).and_then(|node| Some((node.report.as_ref()?, node.age_ms))) {
             Some((report, age_ms)) => {

@@ -14,6 +14,7 @@ impl Outage {
         match self {
             Outage::NotFounded => "there is no cluster yet: start a node".to_owned(),
             Outage::Starting => "the node is still starting".to_owned(),
+            Outage::Opening { label, progress } => format!("{label} is still starting ({progress})"),
             Outage::NoNode => "no node has come to the queue server since it started".to_owned(),
             Outage::NoLeader { last: None } => "the voting machines are electing a leader".to_owned(),
             Outage::NoLeader { last: Some(last) } => {
@@ -35,7 +36,7 @@ impl Outage {
     /// What to do. None if there is nothing to do but wait, or if it differs from machine to machine.
     pub fn advice(&self) -> Option<String> {
         match self {
-            Outage::NotFounded | Outage::Starting | Outage::NoLeader { last: None } => None,
+            Outage::NotFounded | Outage::Starting | Outage::Opening { .. } | Outage::NoLeader { last: None } => None,
             Outage::NoNode => Some(
                 "start those that do not run; if others do, open their ports to this machine, or say where one is: `gossamer up \
                  --queue ADDR`"

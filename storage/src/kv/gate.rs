@@ -1,5 +1,6 @@
 //! A gate in front of the catalogue's backend. Shutdown closes it, so that operations still in progress cannot write any more.
 
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
 use bytes::Bytes;
@@ -10,12 +11,17 @@ use super::backend::{Backend, BackendError, Batch};
 pub struct Gate {
     inner: Arc<dyn Backend>,
     open: RwLock<bool>,
+    written_rows: AtomicU64,
 }
 
 impl Gate {
     /// Creates an open gate.
     pub fn new(inner: Arc<dyn Backend>) -> Arc<Self> {
-        Arc::new(Gate { inner, open: RwLock::new(true) })
+        Arc::new(Gate { inner, open: RwLock::new(true), written_rows: AtomicU64::new(0) })
+    }
+
+    pub(crate) fn written_rows(&self) -> u64 {
+        self.written_rows.load(Ordering::Relaxed)
     }
 
     /// Refuses every write from now on. Writes in progress have ended when this returns. Reads still work.
@@ -37,6 +43,7 @@ impl Backend for Gate {
 
     fn write(&self, batch: Batch) -> Result<(), BackendError> {
         let _open = self.pass()?;
+        self.written_rows.fetch_add(batch.len() as u64, Ordering::Relaxed);
         self.inner.write(batch)
     }
 

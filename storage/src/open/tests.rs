@@ -50,6 +50,7 @@ impl Machine {
             backend: BackendKind::Sled,
             segment_bytes: 1 << 16,
             reserve_bytes: 0,
+            progress: Progress::default(),
         };
         let storage = storage(config, &mut folder).await;
         (folder, storage)

@@ -23,7 +23,8 @@ pub(super) fn lines(status: &Status, exact: bool) -> Vec<String> {
     // What there is to check follows in full. Other first lines end with something that is said only there.
     let summary = if status.healthy { cut(&summary, COLUMNS) } else { summary };
     let mut lines = vec![paint(&summary, tone)];
-    if status.cluster_id.is_empty() || status.state == Some(Outage::Starting) {
+    if status.cluster_id.is_empty() || matches!(status.state, Some(Outage::Starting | Outage::Opening { .. }))
+    {
         return lines;
     }
     let (waiting, facts) = (waiting(status), facts(status, exact));
@@ -39,7 +40,7 @@ pub(super) fn lines(status: &Status, exact: bool) -> Vec<String> {
 
 /// The first line: is everything fine, and what may fail next?
 pub(in crate::command) fn summary(status: &Status) -> (String, Tone) {
-    if let Some(starting @ Outage::Starting) = &status.state {
+    if let Some(starting @ (Outage::Starting | Outage::Opening { .. })) = &status.state {
         return (format!("{starting}; `gossamer status --wait 1` waits for it"), Tone::Warning);
     }
     if status.cluster_id.is_empty() {

@@ -8,7 +8,7 @@ use gossamer_proto::limits::KEEP_ALIVE;
 use gossamer_proto::listener::{Bound, server};
 use gossamer_proto::trust::Trust;
 use gossamer_proto::v1::work_server::{Work, WorkServer};
-use gossamer_proto::v1::{self, from_node, task, to_node};
+use gossamer_proto::v1::{self, StartNoted, StartReport, from_node, task, to_node};
 use gossamer_world::World;
 use prost::Message;
 use tokio::sync::mpsc;
@@ -74,6 +74,10 @@ impl Work for Service {
 
     async fn recall(&self, _: Request<v1::KnownVoters>) -> Result<Response<v1::KnownVoters>, Status> {
         Err(Status::unimplemented("no test recalls"))
+    }
+
+    async fn note_start(&self, _: tonic::Request<StartReport>) -> Result<Response<StartNoted>, Status> {
+        Ok(Response::new(StartNoted {}))
     }
 
     async fn steal(

@@ -241,3 +241,11 @@ fn sessions_belong_to_keys() {
         (before, Vec::new())
     );
 }
+
+#[test]
+fn one_key_cannot_take_all_sessions() {
+    let mut store = Store::mounted();
+    let [greedy, other] = ["greedy", "other"].map(|name| store.add_key(name, "try/", Rights::WRITE));
+    assert_eq!((3..2000).filter(|id| store.apply(greedy, begin(*id)) == Applied::Configured).count(), 256);
+    assert_eq!(store.apply(other, begin(2000)), Applied::Configured);
+}
