@@ -95,8 +95,8 @@ impl Backend for Ballasted {
         self.below.scan(from, to, limit)
     }
 
-    fn drop_tombstones(&self) -> Result<bool, BackendError> {
-        self.below.drop_tombstones()
+    fn tidy(&self) -> Result<bool, BackendError> {
+        self.below.tidy()
     }
 
     fn flush(&self) -> Result<(), BackendError> {

@@ -28,6 +28,9 @@ use super::log::{self, Log};
 use super::snapshot::{SnapshotError, Snapshots};
 use crate::folder::{Folder, FolderError};
 
+/// So many take a fraction of a second.
+const MAX_RECORDS_HASHED_AT_START: u64 = 200_000;
+
 /// How the stores are opened.
 #[derive(Clone)]
 pub struct Config {
@@ -246,11 +249,11 @@ async fn open(config: &Config, folder: &Folder) -> Result<Storage, OpenError> {
     }
 }
 
-/// Compares all rows with their digest. sled may lose rows silently if bits of its files flip or if its own sync fails, which it
-/// does not report. Without this check, rows missing after a reboot would go unnoticed even after a clean stop.
+/// Compares all rows with their digest, if that is quick. Opening the runs has shown that sled has lost none. This also finds rows that were
+/// wrong when they were written, which in a large catalogue is left to scrub and to the next snapshot.
 fn check_digest(catalogue: &Catalogue) -> Result<(), BackendError> {
-    if catalogue.is_half_replaced() {
-        // The catalogue will be replaced anyway.
+    // A half replaced catalogue will be replaced anyway.
+    if catalogue.is_half_replaced() || catalogue.record_count() > MAX_RECORDS_HASHED_AT_START {
         return Ok(());
     }
     let (_, found, kept) = catalogue.recompute_digest()?;

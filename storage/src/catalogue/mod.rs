@@ -212,6 +212,13 @@ impl Catalogue {
         self.head().globals.files
     }
 
+    /// Returns the number of files and old records.
+    pub fn record_count(&self) -> u64 {
+        let v1::Retained { undo, snapshots, versions } = self.retained();
+        self.file_count()
+            + [undo, snapshots, versions].iter().flatten().map(|usage| usage.records).sum::<u64>()
+    }
+
     /// Returns the number of the last applied Collect.
     pub fn collect_number(&self) -> u64 {
         self.head().globals.collect_number

@@ -34,8 +34,8 @@ impl Backend for FeedFirst {
         self.below.scan(from, to, limit)
     }
 
-    fn drop_tombstones(&self) -> Result<bool, BackendError> {
-        self.below.drop_tombstones()
+    fn tidy(&self) -> Result<bool, BackendError> {
+        self.below.tidy()
     }
 
     fn flush(&self) -> Result<(), BackendError> {

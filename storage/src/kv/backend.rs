@@ -42,7 +42,7 @@ pub trait Backend: Send + Sync {
     /// Returns at most `limit` rows with from <= key < to, in order. Returns none if `to` does not lie after `from`.
     fn scan(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<(Bytes, Bytes)>, BackendError>;
     /// Does a part of the work that rids scans of many removed rows, which otherwise only writes do. Returns whether there was any.
-    fn drop_tombstones(&self) -> Result<bool, BackendError> {
+    fn tidy(&self) -> Result<bool, BackendError> {
         Ok(false)
     }
     /// Passes all writes on to the operating system.

@@ -1,4 +1,5 @@
 //! A Bloom filter for each run tells whether the run certainly lacks a key, so that a search reads blocks of only a few runs.
+//! Filters are stored, so the choice of bits must not change.
 
 /// Bits of memory for each row. With this many, at most one look-up in a hundred is a false positive.
 const ROW_BITS: usize = 16;
@@ -18,6 +19,15 @@ impl Filter {
     /// Creates an empty filter with room for `rows` rows.
     pub(super) fn new(rows: usize) -> Self {
         Filter(vec![[0; _]; (rows * ROW_BITS).div_ceil(LINE_BITS).max(1)].into())
+    }
+
+    pub(super) fn from_words(words: &[u64]) -> Option<Self> {
+        let (lines, rest) = words.as_chunks();
+        (!lines.is_empty() && rest.is_empty()).then(|| Filter(lines.into()))
+    }
+
+    pub(super) fn words(&self) -> &[u64] {
+        self.0.as_flattened()
     }
 
     pub(super) fn add(&mut self, hash: u64) {

@@ -2,6 +2,7 @@
 //! copy and write a page for each row, and take more than half of the processor time for that while small files are stored without a pause.
 //!
 //! # Layout
+//! - `run`: what is known of a run; `summary`: stores that
 //! - `writer`: writes a run in blocks, which are the rows of the store below; `merged`: reads several runs as one
 //! - `filter`: tells in which runs a key may be; `plan`: which runs are merged; `gaps`: lets scans jump over tombstones
 //! - [`on_disk`]: the runs of a data folder
@@ -18,31 +19,29 @@ mod gaps;
 mod merged;
 pub mod on_disk;
 mod plan;
+mod run;
+mod summary;
 #[cfg(test)]
 mod tests;
 mod writer;
 
-use std::hash::{BuildHasher, RandomState};
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
 
 use bytes::{BufMut, Bytes, BytesMut};
 
-use self::filter::Filter;
 use self::gaps::Gaps;
 use self::merged::MergedRuns;
+use self::run::{PREFIX_BYTES, Run, key_hash};
 use self::writer::{Writer, block_key};
-use super::backend::{Backend, BackendError, Batch, Row, after};
+use super::backend::{Backend, BackendError, Batch, Row, after, prefix_end};
 use super::packed;
 
 /// Reserved run number under which the list of runs is stored.
 const RUN_LIST_NUMBER: u32 = 0;
 /// Bytes of each run in the list: its number, and how many rows it has.
 const LIST_ENTRY_BYTES: usize = 12;
-/// Length of a key prefix that consists of a kind and a hash. The store is often asked whether any key has such a prefix, so the filters
-/// contain these prefixes, too.
-const PREFIX_BYTES: usize = 33;
 /// Number of writes that a merge takes, unless it is a small or a large one. Until it is complete, each write adds a run.
 const MERGE_WRITES: u64 = 16;
 /// Minimum bytes of rows that each write merges, which takes a few dozen milliseconds.
@@ -64,31 +63,6 @@ const MIN_REMOVED_BLOCKS: usize = 1000;
 /// Number of blocks that are removed together.
 const REMOVE_BATCH_BLOCKS: usize = 64;
 
-/// A run: rows that were sorted by key and never change.
-struct Run {
-    number: u32,
-    rows: u64,
-    census: plan::Census,
-    bytes: u64,
-    /// The hashes of all keys, and of the prefixes of keys longer than [`PREFIX_BYTES`].
-    filter: Filter,
-}
-
-impl Run {
-    /// Begins a run with at most `rows` rows.
-    fn new(number: u32, rows: usize) -> Self {
-        Run { number, rows: 0, census: plan::Census::default(), bytes: 0, filter: Filter::new(rows) }
-    }
-
-    /// Notes that the run has this row, which is searched by `hashes`.
-    fn note(&mut self, row: &Row, hashes: impl Iterator<Item = u64>) {
-        self.rows += 1;
-        self.census.note(row);
-        self.bytes += packed::length(row) as u64;
-        hashes.for_each(|hash| self.filter.add(hash));
-    }
-}
-
 /// A store of rows on top of another store, which nothing else uses.
 pub struct Runs {
     below: Arc<dyn Backend>,
@@ -98,7 +72,6 @@ pub struct Runs {
     gaps: Gaps,
     /// Held during a write.
     work: Mutex<PendingWork>,
-    hasher: RandomState,
     min_merge_step_bytes: u64,
     /// Returns the free space of the disk in bytes. A merge must not fill it: the node would stop, and could not even delete files.
     free: Box<dyn Fn() -> u64 + Send + Sync>,
@@ -129,24 +102,22 @@ struct Merge {
 }
 
 impl Runs {
-    /// Opens the runs in `below`, or creates an empty store there. Reads all rows. Fails if some are missing.
+    /// Opens the runs in `below`, or creates an empty store there. Reads all blocks. Fails if some are missing.
     pub fn open(below: Arc<dyn Backend>) -> Result<Self, BackendError> {
         let listed = below.get(&block_key(RUN_LIST_NUMBER, b""))?.unwrap_or_default();
         let (listed, rest) = listed.as_chunks::<LIST_ENTRY_BYTES>();
         if !rest.is_empty() {
             return Err(BackendError::Row("the list of runs is damaged".to_owned()));
         }
-        let hasher = RandomState::new();
-        let runs: Vec<_> =
-            listed.iter().map(|listed| read(&*below, &hasher, listed)).collect::<Result<_, _>>()?;
-        let mut work = PendingWork { next: RUN_LIST_NUMBER + 1, merge: None, former: Vec::new() };
-        while let Some((at, _)) = below.scan(&block_key(work.next, b""), b"\xff", 1)?.first() {
-            let number = at.first_chunk().map_or(u32::MAX, |number| u32::from_be_bytes(*number));
-            if runs.iter().all(|run| run.number != number) {
-                work.former.push(number);
-            }
-            work.next = number.saturating_add(1);
-        }
+        let open = |&[a, b, c, d, rows @ ..]: &[u8; LIST_ENTRY_BYTES]| {
+            Run::open(&*below, u32::from_le_bytes([a, b, c, d]), u64::from_le_bytes(rows))
+        };
+        let runs: Vec<_> = listed.iter().map(open).collect::<Result<_, _>>()?;
+        let mut former =
+            [numbers(&*below, b"")?, numbers(&*below, &block_key(RUN_LIST_NUMBER, b""))?].concat();
+        let next = former.iter().max().unwrap_or(&RUN_LIST_NUMBER).saturating_add(1);
+        former.retain(|number| runs.iter().all(|run| run.number != *number));
+        let work = PendingWork { next, merge: None, former };
         let (runs, work) = (RwLock::new(runs), Mutex::new(work));
         let (free, progress) = (Box::new(|| u64::MAX), AtomicU64::new(0));
         Ok(Runs {
@@ -154,7 +125,6 @@ impl Runs {
             runs,
             gaps: Gaps::default(),
             work,
-            hasher,
             min_merge_step_bytes: MIN_MERGE_STEP_BYTES,
             free,
             progress,
@@ -183,17 +153,17 @@ impl Runs {
     fn add(&self, row: Row, older: &[Run], to: &mut Writer) -> Result<(), BackendError> {
         self.progress.fetch_add(1, Ordering::Relaxed);
         if row.1.is_none() {
-            let hash = self.hasher.hash_one(&row.0[..]);
+            let hash = key_hash(&row.0[..]);
             if !older.iter().any(|run| run.filter.may_have(hash)) {
                 return Ok(());
             }
         }
-        let hashes = hashes(&self.hasher, &row.0);
-        to.add(row, hashes, &*self.below)
+        to.add(row, &*self.below)
     }
 
     /// Writes the last blocks of a run, and replaces the runs in the range `former` with it.
-    fn replace(&self, former: Range<usize>, (run, mut blocks): (Run, Batch)) -> Result<(), BackendError> {
+    fn replace(&self, former: Range<usize>, writer: Writer) -> Result<(), BackendError> {
+        let (run, mut blocks) = writer.finish(&*self.below)?;
         let new = Some(run).filter(|run| run.rows > 0);
         let mut list = BytesMut::new();
         {
@@ -256,7 +226,7 @@ impl Runs {
 
     fn end_merge(&self, work: &mut PendingWork) -> Result<(), BackendError> {
         let Some(merge) = work.merge.take() else { return Ok(()) };
-        self.replace(merge.older..merge.older + merge.runs.len(), merge.into.finish())?;
+        self.replace(merge.older..merge.older + merge.runs.len(), merge.into)?;
         work.former.extend(merge.runs);
         Ok(())
     }
@@ -267,8 +237,13 @@ impl Runs {
         while removed < blocks
             && let Some(run) = work.former.last()
         {
-            let page =
+            let mut page =
                 self.below.scan(&block_key(*run, b""), &block_key(run + 1, b""), REMOVE_BATCH_BLOCKS)?;
+            page.extend(self.below.scan(
+                &summary::key(*run),
+                &summary::key(run + 1),
+                REMOVE_BATCH_BLOCKS - page.len(),
+            )?);
             removed += page.len();
             self.progress.fetch_add(1, Ordering::Relaxed);
             if page.len() < REMOVE_BATCH_BLOCKS {
@@ -282,7 +257,7 @@ impl Runs {
 
 impl Backend for Runs {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, BackendError> {
-        let hash = self.hasher.hash_one(key);
+        let hash = key_hash(key);
         for run in self.runs().iter().rev().filter(|run| run.filter.may_have(hash)) {
             if let Some((_, value)) = self.find(run.number, key)? {
                 // Copied, because the value would keep its block in memory.
@@ -306,7 +281,7 @@ impl Backend for Runs {
             rows.into_iter().try_for_each(|row| self.add(row, &older, &mut run))?;
             older.len()
         };
-        self.replace(end..end, run.finish())?;
+        self.replace(end..end, run)?;
         self.merge(&mut work)?;
         self.remove(&mut work, MIN_REMOVED_BLOCKS.max(REMOVALS_PER_NEW_BLOCK * writer::blocks(bytes)))
     }
@@ -317,7 +292,7 @@ impl Backend for Runs {
             return Ok(rows);
         }
         let prefix = from.first_chunk::<PREFIX_BYTES>().filter(|prefix| to.starts_with(&prefix[..]));
-        let prefix = prefix.map(|prefix| self.hasher.hash_one(&prefix[..]));
+        let prefix = prefix.map(|prefix| key_hash(&prefix[..]));
         let runs = self.runs();
         let runs = runs.iter().filter(|run| prefix.is_none_or(|hash| run.filter.may_have(hash)));
         let mut merged = MergedRuns::new(&*self.below, runs.map(|run| run.number), from)?;
@@ -329,7 +304,7 @@ impl Backend for Runs {
         Ok(rows)
     }
 
-    fn drop_tombstones(&self) -> Result<bool, BackendError> {
+    fn tidy(&self) -> Result<bool, BackendError> {
         let mut work = self.work();
         let step = work.merge.as_ref().map_or(0, |merge| merge.step);
         if !is_sparse(&self.runs()) || (self.free)() / MERGE_SPACE_FACTOR < step {
@@ -354,12 +329,6 @@ fn is_sparse(runs: &[Run]) -> bool {
     plan::is_sparse(&runs.iter().map(|run| run.census).collect::<Vec<_>>())
 }
 
-/// Returns the hashes by which a row is searched.
-fn hashes(hasher: &RandomState, key: &[u8]) -> impl Iterator<Item = u64> + use<> {
-    let prefix = key.get(..PREFIX_BYTES).filter(|prefix| prefix.len() < key.len());
-    [Some(hasher.hash_one(key)), prefix.map(|prefix| hasher.hash_one(prefix))].into_iter().flatten()
-}
-
 /// Sorts the rows of a batch by key, and keeps the last one of each key.
 fn sorted(mut batch: Batch) -> Batch {
     batch.reverse();
@@ -368,26 +337,15 @@ fn sorted(mut batch: Batch) -> Batch {
     batch
 }
 
-/// Reads the run that an entry of the list describes, and builds its filter.
-fn read(
-    below: &dyn Backend,
-    hasher: &RandomState,
-    listed: &[u8; LIST_ENTRY_BYTES],
-) -> Result<Run, BackendError> {
-    let [a, b, c, d, rows @ ..] = *listed;
-    let (number, rows) = (u32::from_le_bytes([a, b, c, d]), u64::from_le_bytes(rows));
-    let mut run = Run::new(number, rows as usize);
-    let (mut merged, mut last) = (MergedRuns::new(below, std::iter::once(number), b"")?, Bytes::new());
-    while let Some(row) = merged.next()? {
-        if run.rows > 0 && row.0 <= last {
-            return Err(BackendError::Row(format!("run {number} is not sorted")));
-        }
-        run.note(&row, hashes(hasher, &row.0));
-        last = row.0;
+/// Returns the run numbers that follow this prefix in keys of the store.
+fn numbers(below: &dyn Backend, prefix: &[u8]) -> Result<Vec<u32>, BackendError> {
+    let (mut found, mut last) = (Vec::new(), RUN_LIST_NUMBER);
+    while let Some(next) = last.checked_add(1)
+        && let Some((key, _)) =
+            below.scan(&[prefix, &next.to_be_bytes()].concat(), &prefix_end(prefix), 1)?.first()
+    {
+        last = key[prefix.len()..].first_chunk().map_or(u32::MAX, |number| u32::from_be_bytes(*number));
+        found.push(last);
     }
-    if run.rows == rows {
-        Ok(run)
-    } else {
-        Err(BackendError::Row(format!("run {number} has {} of its {rows} rows", run.rows)))
-    }
+    Ok(found)
 }

@@ -24,6 +24,15 @@ struct Count {
 }
 
 impl Census {
+    pub(super) fn from_words(words: &[u64]) -> Option<Self> {
+        let counts: [[u64; 2]; LISTED_KINDS.len() + 1] = words.as_chunks().0.try_into().ok()?;
+        Some(Census(counts.map(|[rows, tombstones]| Count { rows, tombstones })))
+    }
+
+    pub(super) fn to_words(self) -> [[u64; 2]; LISTED_KINDS.len() + 1] {
+        self.0.map(|count| [count.rows, count.tombstones])
+    }
+
     pub(super) fn note(&mut self, (key, value): &Row) {
         let kind = LISTED_KINDS.iter().position(|kind| key.first() == Some(kind));
         let count = &mut self.0[kind.unwrap_or(LISTED_KINDS.len())];

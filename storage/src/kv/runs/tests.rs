@@ -229,3 +229,25 @@ fn blocks_that_are_lost() {
     below.write(vec![(block_key(RUN_LIST_NUMBER, b""), Some(Bytes::from("damaged")))]).unwrap();
     assert!(Runs::open(below).is_err());
 }
+
+/// A large run is opened by its summary. No block or piece can change or vanish unnoticed, and all of them go with the run.
+#[test]
+fn summaries() {
+    let below = Arc::<Memory>::default();
+    let rows = |value| [b'L', b'f'].map(|kind| numbered(kind, 0..40_000, value)).concat();
+    Runs::open(below.clone()).unwrap().write(rows(Some("value"))).unwrap();
+    for from in [block_key(1, b"f"), after(&summary::key(1))] {
+        let (at, value) = below.scan(&from, b"\xff", 1).unwrap().remove(0);
+        let mut flipped = value.to_vec();
+        *flipped.last_mut().unwrap() ^= 1;
+        for damaged in [None, Some(flipped.into())] {
+            below.write(vec![(at.clone(), damaged)]).unwrap();
+            assert!(Runs::open(below.clone()).is_err());
+        }
+        below.write(vec![(at, Some(value))]).unwrap();
+    }
+    let runs = Runs::open(below.clone()).unwrap();
+    assert!(rows(Some("value")).into_iter().step_by(7).all(|(key, value)| runs.get(&key).unwrap() == value));
+    runs.write(rows(None)).unwrap();
+    assert_eq!(all(&*below), [(block_key(RUN_LIST_NUMBER, b""), Bytes::new())]);
+}

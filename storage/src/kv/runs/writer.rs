@@ -2,7 +2,8 @@
 
 use bytes::Bytes;
 
-use super::Run;
+use super::run::Run;
+use super::summary::{self, Checksum};
 use crate::kv::backend::{Backend, BackendError, Batch, Row};
 use crate::kv::packed::{self, Packed};
 
@@ -23,23 +24,26 @@ pub(super) struct Writer {
     blocks: Batch,
     /// Size of `blocks` in bytes.
     waiting: usize,
+    checksum: Checksum,
 }
 
 impl Writer {
     /// Begins a run with at most `rows` rows.
     pub(super) fn new(number: u32, rows: usize) -> Self {
         let run = Run::new(number, rows);
-        Writer { run, rows: Vec::new(), length: 0, blocks: Batch::new(), waiting: 0 }
+        Writer {
+            run,
+            rows: Vec::new(),
+            length: 0,
+            blocks: Batch::new(),
+            waiting: 0,
+            checksum: Checksum::default(),
+        }
     }
 
-    /// Adds a row, whose key lies after all those before it. `hashes` are those by which it is searched.
-    pub(super) fn add(
-        &mut self,
-        row: Row,
-        hashes: impl Iterator<Item = u64>,
-        below: &dyn Backend,
-    ) -> Result<(), BackendError> {
-        self.run.note(&row, hashes);
+    /// Adds a row, whose key lies after all those before it.
+    pub(super) fn add(&mut self, row: Row, below: &dyn Backend) -> Result<(), BackendError> {
+        self.run.note(&row);
         self.length += packed::length(&row);
         self.rows.push(row);
         if self.length >= BLOCK_BYTES {
@@ -53,14 +57,16 @@ impl Writer {
     }
 
     /// Returns the run, and the blocks that still have to be written.
-    pub(super) fn finish(mut self) -> (Run, Batch) {
+    pub(super) fn finish(mut self, below: &dyn Backend) -> Result<(Run, Batch), BackendError> {
         self.end_block();
-        (self.run, self.blocks)
+        summary::write(below, &self.run, self.checksum)?;
+        Ok((self.run, self.blocks))
     }
 
     fn end_block(&mut self) {
         if let Some((last, _)) = self.rows.last() {
             let block = Packed::new(&self.rows).into_bytes();
+            self.checksum.add(&block);
             self.waiting += block.len();
             self.blocks.push((block_key(self.run.number, last), Some(block)));
         }

@@ -134,12 +134,12 @@ impl WriteBuffer {
                 return;
             }
             let began = Instant::now();
-            while began.elapsed() < IDLE_DELAY && self.drop_tombstones() {}
+            while began.elapsed() < IDLE_DELAY && self.tidy() {}
         }
     }
 
     /// Lets the store drop some tombstones, unless there is something more urgent. Returns whether it did.
-    fn drop_tombstones(&self) -> bool {
+    fn tidy(&self) -> bool {
         let _passing = self.passing.lock().unwrap_or_else(PoisonError::into_inner);
         let mut state = self.state();
         if state.is_urgent() || state.flushed == state.recent.written() {
@@ -147,7 +147,7 @@ impl WriteBuffer {
         }
         state.is_writing_back = true;
         drop(state);
-        let outcome = self.below.drop_tombstones();
+        let outcome = self.below.tidy();
         let mut state = self.state();
         state.is_writing_back = false;
         outcome.unwrap_or_else(|error| {
