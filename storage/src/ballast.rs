@@ -99,6 +99,10 @@ impl Backend for Ballasted {
         self.below.tidy()
     }
 
+    fn row_bytes(&self) -> Option<u64> {
+        self.below.row_bytes()
+    }
+
     fn flush(&self) -> Result<(), BackendError> {
         self.below.flush()
     }

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use gossamer_proto::level;
 use gossamer_proto::v1::{self, command};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -21,6 +22,12 @@ const LOW_SPACE_COLLECT_INTERVAL: Duration = Duration::from_secs(10);
 const PINNED_BYTES_PER_SECOND: u64 = 2 << 30;
 /// The second Collect after a chunk's last protection frees it, so this many Collects after the last change free all unreferenced chunks.
 const COLLECTS_AFTER_CHANGE: u32 = 3;
+/// So many records or remembered operations take enough of the catalogue to be cleared away soon.
+const MANY_ROWS: u64 = 20_000;
+/// Interval between Collects after half of the records have gone.
+const MASS_DELETION_COLLECT_INTERVAL: Duration = Duration::from_secs(60);
+/// How often each check repeats the last Expire while expired operations are left.
+const SWEEPS_PER_CHECK: usize = 32;
 
 /// Checks until shutdown what is due.
 pub async fn run(lead: Lead, shutdown: CancellationToken) {
@@ -38,7 +45,7 @@ pub async fn run(lead: Lead, shutdown: CancellationToken) {
             // forget operations and free chunks that are only a minute old.
             upkeep = Upkeep::begin(term);
         }
-        if let Err(error) = upkeep.propose_due(&lead, term).await {
+        if let Err(error) = upkeep.expire(&lead, term).await.and(upkeep.collect(&lead, term).await) {
             tracing::debug!(%error, "upkeep failed, and is tried again");
         }
     }
@@ -54,26 +61,56 @@ struct Upkeep {
     /// Applied index right after the last Collect. If it is still the same, nothing has changed since.
     collected_at: Option<u64>,
     idle_collects: u32,
+    /// Number of operations in the generation that the last Expire closed.
+    closed_operations: u64,
+    /// The most records since the last mass deletion.
+    peak_records: u64,
+    /// How many Collects have yet to follow that deletion.
+    early_collects: u32,
 }
 
 impl Upkeep {
     fn begin(term: u64) -> Self {
         let now = Instant::now();
-        Upkeep { term, expired: now, collected: now, surveyed: now, collected_at: None, idle_collects: 0 }
+        Upkeep {
+            term,
+            expired: now,
+            collected: now,
+            surveyed: now,
+            collected_at: None,
+            idle_collects: 0,
+            closed_operations: 0,
+            peak_records: 0,
+            early_collects: 0,
+        }
     }
 
-    async fn propose_due(&mut self, lead: &Lead, term: u64) -> Result<(), ProposeError> {
+    async fn expire(&mut self, lead: &Lead, term: u64) -> Result<(), ProposeError> {
         let (generation, remembered) = lead.catalogue.operations();
-        if remembered > 0 && self.expired.elapsed() >= lead.config.expire_every {
+        let is_worthwhile = remembered > 0 || self.closed_operations >= MANY_ROWS;
+        if is_worthwhile && self.expired.elapsed() >= lead.config.expire_every {
             let kind = command::Kind::Expire(v1::Expire { generation: generation + 1 });
             // Noted before the proposal, whatever its outcome: two Expires in quick succession would forget
             // operations that are only seconds old.
-            self.expired = Instant::now();
+            (self.expired, self.closed_operations) = (Instant::now(), remembered);
             propose(lead, kind, term).await?;
+        } else if lead.catalogue.level() >= level::QUICK_SWEEPS {
+            for _ in (0..SWEEPS_PER_CHECK).take_while(|_| lead.catalogue.has_expired_operations()) {
+                propose(lead, command::Kind::Expire(v1::Expire { generation }), term).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn collect(&mut self, lead: &Lead, term: u64) -> Result<(), ProposeError> {
+        let records = lead.catalogue.record_count();
+        self.peak_records = self.peak_records.max(records);
+        if self.peak_records - records >= records.max(MANY_ROWS) {
+            (self.peak_records, self.early_collects) = (records, COLLECTS_AFTER_CHANGE);
         }
         let is_urgent = self.is_collect_urgent(lead).await;
         if is_urgent || self.collected.elapsed() >= lead.config.collect_every {
-            self.collected = Instant::now();
+            (self.collected, self.early_collects) = (Instant::now(), self.early_collects.saturating_sub(1));
             let changed = lead.catalogue.applied().at.map(|at| at.index) != self.collected_at;
             self.idle_collects = if changed { 0 } else { self.idle_collects + 1 };
             if is_urgent || self.idle_collects < COLLECTS_AFTER_CHANGE {
@@ -85,14 +122,16 @@ impl Upkeep {
         Ok(())
     }
 
-    /// Returns whether a voter is short of room that a Collect would free, and the last one is long enough ago.
+    /// Returns whether a voter is short of room that a Collect would free or most files are gone, and the last one is long enough ago.
     async fn is_collect_urgent(&mut self, lead: &Lead) -> bool {
         let own = lead.chunks.outlook();
         let pinning = Duration::from_secs(own.uploading_bytes / PINNED_BYTES_PER_SECOND);
         if self.collected.elapsed() < LOW_SPACE_COLLECT_INTERVAL.max(pinning).min(lead.config.collect_every) {
             return false;
         }
-        if own.needs_collect {
+        if own.needs_collect
+            || (self.early_collects > 0 && self.collected.elapsed() >= MASS_DELETION_COLLECT_INTERVAL)
+        {
             return true;
         }
         if lead.catalogue.placement().is_selective() {

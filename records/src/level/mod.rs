@@ -80,6 +80,9 @@ pub const HISTORY: u32 = 3;
 /// The first level at which there are [mounts](crate::mount) and [patches](crate::patch), and folders move in one step.
 pub const MOUNTS: u32 = 3;
 
+/// The first level at which an Expire removes many expired operations.
+pub const QUICK_SWEEPS: u32 = 3;
+
 /// The first level at which a [placement](crate::placement) can spare nodes the content of large files.
 pub const PLACEMENT: u32 = 3;
 

@@ -230,6 +230,17 @@ impl Catalogue {
         (head.globals.generation, head.globals.operations)
     }
 
+    /// Returns whether rows of expired operations are left.
+    pub fn has_expired_operations(&self) -> bool {
+        let head = self.head();
+        head.globals.oldest_generation + 2 <= head.globals.generation
+    }
+
+    /// Returns an upper bound for the size of all rows, if the store knows one. May wait for the disk.
+    pub fn row_bytes(&self) -> Option<u64> {
+        self.backend.row_bytes()
+    }
+
     /// Returns how many changes of keys, machines, settings, hooks, mirrors and the token were noted. The number grows with each such
     /// change.
     pub fn noted(&self) -> u64 {

@@ -38,6 +38,10 @@ impl Backend for FeedFirst {
         self.below.tidy()
     }
 
+    fn row_bytes(&self) -> Option<u64> {
+        self.below.row_bytes()
+    }
+
     fn flush(&self) -> Result<(), BackendError> {
         self.below.flush()
     }

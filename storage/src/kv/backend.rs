@@ -41,9 +41,17 @@ pub trait Backend: Send + Sync {
     fn write(&self, batch: Batch) -> Result<(), BackendError>;
     /// Returns at most `limit` rows with from <= key < to, in order. Returns none if `to` does not lie after `from`.
     fn scan(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<(Bytes, Bytes)>, BackendError>;
-    /// Does a part of the work that rids scans of many removed rows, which otherwise only writes do. Returns whether there was any.
+    /// Does a part of the work that rids scans and the disk of many removed rows. Returns whether there was any.
     fn tidy(&self) -> Result<bool, BackendError> {
         Ok(false)
+    }
+    /// Does a part of the work that makes its files fit rows of this size, with so much free space. Returns whether there was any.
+    fn shrink(&self, _row_bytes: u64, _free_bytes: u64) -> Result<bool, BackendError> {
+        Ok(false)
+    }
+    /// Returns an upper bound for the size of all rows, if one is known.
+    fn row_bytes(&self) -> Option<u64> {
+        None
     }
     /// Passes all writes on to the operating system.
     fn flush(&self) -> Result<(), BackendError>;

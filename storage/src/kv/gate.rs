@@ -51,6 +51,10 @@ impl Backend for Gate {
         self.inner.scan(from, to, limit)
     }
 
+    fn row_bytes(&self) -> Option<u64> {
+        self.inner.row_bytes()
+    }
+
     fn flush(&self) -> Result<(), BackendError> {
         self.inner.flush()
     }

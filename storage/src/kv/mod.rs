@@ -4,7 +4,7 @@
 //! - [`backend`]: the map, and what it promises; implemented by [`sled_backend`] and [`memory`]
 //! - [`write_behind`]: combines many batches into one; [`runs`]: keeps rows in sorted runs, so that sled has less to do; `packed`: the
 //!   encoding of rows that `write_behind` and `runs` share
-//! - [`gate`]: closes the map at shutdown
+//! - [`gate`]: closes the map at shutdown; `shrinking`: returns the space of sled's file
 //! - [`transaction`]: a batch that can read its own writes; `overlay`: merges pending writes into what a store holds
 //!
 //! # What it does not guarantee
@@ -16,6 +16,7 @@ pub mod memory;
 mod overlay;
 pub(crate) mod packed;
 pub mod runs;
+mod shrinking;
 pub mod sled_backend;
 pub mod transaction;
 pub mod write_behind;

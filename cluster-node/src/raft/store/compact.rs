@@ -20,6 +20,8 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const SNAPSHOT_FACTOR: u64 = 4;
 /// Once the log is this many times as large as it should be, it no longer waits for any follower.
 const OVERDUE_FACTOR: u64 = 4;
+/// A snapshot up to this size is not worth replacing by a smaller one.
+const SMALL_SNAPSHOT_BYTES: u64 = 4 << 20;
 
 /// Index at which the log has to begin, even if a follower still needs earlier entries.
 ///
@@ -79,13 +81,16 @@ pub(in crate::raft) async fn run(
         tokio::time::sleep(CHECK_INTERVAL).await;
         let (held, bytes) = (log.indexes(), log.bytes());
         let snapshot_bytes = snapshots.current().map_or(0, |current| current.bytes);
+        if is_oversized(&snapshots, &catalogue, blocking).await && raft.trigger().snapshot().await.is_err() {
+            return;
+        }
         let bound = compaction.bytes.max(SNAPSHOT_FACTOR * snapshot_bytes);
         if bytes <= bound || held.is_empty() {
             continue;
         }
         // The log cannot be cut before rows that the catalogue's store has not written yet. The store counts the bytes of these
         // rows, not those of the files, so it may not flush in time by itself.
-        if bytes > 2 * bound {
+        if bytes > 2 * bound && !matches!(catalogue.unsettled(), Ok(None)) {
             let catalogue = catalogue.clone();
             if let Err(error) = blocking.run(move || catalogue.flush()).await {
                 tracing::warn!(%error, "the log grows: the catalogue's store does not take what it covers");
@@ -123,4 +128,14 @@ pub(in crate::raft) async fn run(
             return;
         }
     }
+}
+
+/// Whether most rows of the snapshot have been removed since. On a quiet cluster, nothing else would replace it.
+async fn is_oversized(snapshots: &Snapshots, catalogue: &Arc<Catalogue>, blocking: Blocking) -> bool {
+    let older = snapshots.current().filter(|current| current.meta.at < catalogue.applied().at);
+    let Some(excess) = older.and_then(|older| older.bytes.checked_sub(SMALL_SNAPSHOT_BYTES)) else {
+        return false;
+    };
+    let catalogue = catalogue.clone();
+    blocking.run(move || catalogue.row_bytes()).await.is_some_and(|bytes| 2 * bytes < excess)
 }

@@ -95,7 +95,7 @@ fn execute(
         // The digest is noted at the end of the entry, when it covers the whole entry.
         Some(Kind::Mark(_)) => Ok(Applied::Marked { index: context.at.index }),
         Some(Kind::Collect(collect)) => Ok(collect::apply(draft, collect)),
-        Some(Kind::Expire(expire)) => Ok(expire::apply(draft, context, expire)),
+        Some(Kind::Expire(expire)) => expire::apply(draft, context, expire),
         Some(Kind::Put(_)) | None => Ok(Applied::Invalid),
     }
 }

@@ -307,13 +307,20 @@ impl Backend for Runs {
     fn tidy(&self) -> Result<bool, BackendError> {
         let mut work = self.work();
         let step = work.merge.as_ref().map_or(0, |merge| merge.step);
-        if !is_sparse(&self.runs()) || (self.free)() / MERGE_SPACE_FACTOR < step {
-            return Ok(false);
+        let (before, free) = (self.progress.load(Ordering::Relaxed), (self.free)());
+        if is_sparse(&self.runs()) && free / MERGE_SPACE_FACTOR >= step {
+            self.merge(&mut work)?;
+            self.remove(&mut work, MIN_REMOVED_BLOCKS)?;
+        } else if !work.former.is_empty() && free / MERGE_SPACE_FACTOR >= MAX_MERGE_STEP_BYTES {
+            self.remove(&mut work, MIN_REMOVED_BLOCKS)?;
+        } else if work.former.is_empty() && self.below.shrink(self.row_bytes().unwrap_or_default(), free)? {
+            self.progress.fetch_add(1, Ordering::Relaxed);
         }
-        let before = self.progress.load(Ordering::Relaxed);
-        self.merge(&mut work)?;
-        self.remove(&mut work, MIN_REMOVED_BLOCKS)?;
         Ok(self.progress.load(Ordering::Relaxed) > before)
+    }
+
+    fn row_bytes(&self) -> Option<u64> {
+        Some(self.runs().iter().map(|run| run.bytes).sum())
     }
 
     fn flush(&self) -> Result<(), BackendError> {

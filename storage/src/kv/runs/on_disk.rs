@@ -13,6 +13,7 @@ use gossamer_world::World;
 
 use super::Runs;
 use crate::kv::backend::{Backend, BackendError, after};
+use crate::kv::shrinking::{ShrinkingSled, remove};
 use crate::kv::sled_backend::SledBackend;
 
 /// Name of sled's file in older releases. This release keeps an empty folder under that name.
@@ -59,7 +60,7 @@ fn open_or_convert(dir: &Path) -> Result<Runs, BackendError> {
 }
 
 fn open_runs(dir: &Path) -> Result<Runs, BackendError> {
-    Runs::open(Arc::new(SledBackend::open(dir)?))
+    Runs::open(Arc::new(ShrinkingSled::open(dir)?))
 }
 
 /// Copies all rows. They have been passed to the operating system when this returns.
@@ -78,15 +79,6 @@ fn convert(from: &dyn Backend, to: &dyn Backend) -> Result<(), BackendError> {
     }
     to.write(rows)?;
     to.flush()
-}
-
-/// Removes a file, or a folder with everything in it, if it is there.
-fn remove(path: &Path) -> io::Result<()> {
-    let removed = if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
-    match removed {
-        Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
-        _ => Ok(()),
-    }
 }
 
 /// Removes the files that an older release left beside its rows.

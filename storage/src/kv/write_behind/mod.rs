@@ -138,7 +138,7 @@ impl WriteBuffer {
         }
     }
 
-    /// Lets the store drop some tombstones, unless there is something more urgent. Returns whether it did.
+    /// Lets the store tidy up a little, unless there is something more urgent. Returns whether it did.
     fn tidy(&self) -> bool {
         let _passing = self.passing.lock().unwrap_or_else(PoisonError::into_inner);
         let mut state = self.state();
@@ -299,6 +299,11 @@ impl Backend for WriteBehind {
             }
             Ok((rows, end))
         })
+    }
+
+    fn row_bytes(&self) -> Option<u64> {
+        let waiting = self.shared.state().recent.bytes() as u64;
+        Some(waiting + self.shared.below.row_bytes()?)
     }
 
     fn flush(&self) -> Result<(), BackendError> {

@@ -1,0 +1,212 @@
+//! sled, rewritten into a new folder once its file is mostly empty (ADR 78). sled reuses space, but gives back only the end of its file.
+//!
+//! The rows are copied a part at a time, and writes go to both trees meanwhile. Then the copy takes the name of the folder.
+//!
+//! # Invariants
+//! - After a kill, the next start finds one complete tree, and removes the other.
+//! - A copy that fails is given up, and nothing else is affected.
+
+use std::fs;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError, RwLock};
+
+use bytes::Bytes;
+
+use super::backend::{Backend, BackendError, Batch, after};
+use super::sled_backend::SledBackend;
+
+const COPY_EXTENSION: &str = "new";
+const REPLACED_EXTENSION: &str = "old";
+/// A file is rewritten if it is this many times as large as its rows. Merges of runs alone do not take it that far.
+const BLOAT_FACTOR: u64 = 8;
+/// Counted in addition to the rows, so that a file of a few segments stays as it is.
+const SLACK_BYTES: u64 = 4 << 20;
+/// Number of rows that one step copies.
+const STEP_ROWS: usize = 64;
+
+/// One tree of sled.
+pub(super) struct ShrinkingSled {
+    dir: PathBuf,
+    /// `None` after a replacement has failed.
+    tree: RwLock<Option<SledBackend>>,
+    /// Held during each write.
+    rewrite: Mutex<Rewrite>,
+}
+
+#[derive(Default)]
+struct Rewrite {
+    /// The new tree, and the first key that has yet to be copied.
+    copy: Option<(SledBackend, Bytes)>,
+    /// The bloat after the last step. The next attempt waits until it has doubled, so that one that does not help is not repeated.
+    last_bloat: u64,
+}
+
+impl ShrinkingSled {
+    pub(super) fn open(dir: &Path) -> Result<Self, BackendError> {
+        let replaced = dir.with_extension(REPLACED_EXTENSION);
+        if !dir.try_exists().map_err(at(dir))? && replaced.is_dir() {
+            fs::rename(&replaced, dir).map_err(at(dir))?;
+        }
+        let tree = RwLock::new(Some(SledBackend::open(dir)?));
+        remove(&replaced).and_then(|()| remove(&dir.with_extension(COPY_EXTENSION))).map_err(at(dir))?;
+        Ok(ShrinkingSled { dir: dir.to_owned(), tree, rewrite: Mutex::default() })
+    }
+
+    fn with_tree<T>(
+        &self,
+        call: impl FnOnce(&SledBackend) -> Result<T, BackendError>,
+    ) -> Result<T, BackendError> {
+        let tree = self.tree.read().unwrap_or_else(PoisonError::into_inner);
+        call(
+            tree.as_ref()
+                .ok_or_else(|| BackendError::Store("its folder could not be replaced".to_owned()))?,
+        )
+    }
+
+    fn rewrite(&self) -> MutexGuard<'_, Rewrite> {
+        // A panic of sled ends all writes.
+        self.rewrite.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// How many times as large as its rows the file is.
+    fn bloat(&self, row_bytes: u64) -> u64 {
+        fs::metadata(self.dir.join("db")).map_or(0, |file| file.len()) / (row_bytes + SLACK_BYTES)
+    }
+
+    /// Copies some rows. After the last ones, the copy is closed, and `rewrite` has none.
+    fn copy_some(&self, rewrite: &mut Rewrite) -> Result<(), BackendError> {
+        let dir = self.dir.with_extension(COPY_EXTENSION);
+        let (copy, from) = match rewrite.copy.take() {
+            Some(begun) => begun,
+            None => {
+                remove(&dir).map_err(at(&dir))?;
+                (SledBackend::open(&dir)?, Bytes::new())
+            }
+        };
+        let rows = self.scan(&from, b"\xff", STEP_ROWS)?;
+        let Some(next) = rows.last().map(|(key, _)| after(key)) else {
+            drop(copy);
+            // sled reads all that was written since it was last opened. Readers should not wait for that.
+            return SledBackend::open(&dir).map(drop);
+        };
+        copy.write(rows.into_iter().map(|(key, value)| (key, Some(value))).collect())?;
+        rewrite.copy = Some((copy, next));
+        Ok(())
+    }
+
+    fn give_up(&self, rewrite: &mut Rewrite, why: &dyn std::fmt::Display) {
+        rewrite.copy = None;
+        let removed = remove(&self.dir.with_extension(COPY_EXTENSION));
+        tracing::warn!(%why, ?removed, "the catalogue keeps its unused space");
+    }
+
+    fn replace(&self) -> Result<(), BackendError> {
+        let (dir, replaced) = (&self.dir, self.dir.with_extension(REPLACED_EXTENSION));
+        let mut tree = self.tree.write().unwrap_or_else(PoisonError::into_inner);
+        *tree = None;
+        fs::rename(dir, &replaced)
+            .and_then(|()| fs::rename(dir.with_extension(COPY_EXTENSION), dir))
+            .map_err(at(dir))?;
+        *tree = Some(SledBackend::open(dir)?);
+        drop(tree);
+        tracing::info!("the catalogue was rewritten, to give back unused space");
+        remove(&replaced).map_err(at(&replaced))
+    }
+}
+
+impl Backend for ShrinkingSled {
+    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, BackendError> {
+        self.with_tree(|tree| tree.get(key))
+    }
+
+    fn write(&self, batch: Batch) -> Result<(), BackendError> {
+        let mut rewrite = self.rewrite();
+        if let Some(Err(error)) = rewrite.copy.as_ref().map(|(copy, _)| copy.write(batch.clone())) {
+            self.give_up(&mut rewrite, &error);
+        }
+        self.with_tree(|tree| tree.write(batch))
+    }
+
+    fn scan(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<(Bytes, Bytes)>, BackendError> {
+        self.with_tree(|tree| tree.scan(from, to, limit))
+    }
+
+    fn shrink(&self, row_bytes: u64, free_bytes: u64) -> Result<bool, BackendError> {
+        let mut rewrite = self.rewrite();
+        let room_bytes = BLOAT_FACTOR * (row_bytes + SLACK_BYTES);
+        if rewrite.copy.is_none() {
+            if self.bloat(row_bytes) < BLOAT_FACTOR.max(2 * rewrite.last_bloat) || free_bytes < 2 * room_bytes
+            {
+                return Ok(false);
+            }
+        } else if free_bytes < room_bytes {
+            self.give_up(&mut rewrite, &"the disk is filling up");
+            return Ok(false);
+        }
+        match self.copy_some(&mut rewrite) {
+            Err(error) => self.give_up(&mut rewrite, &error),
+            Ok(()) if rewrite.copy.is_none() => self.replace()?,
+            Ok(()) => {}
+        }
+        rewrite.last_bloat = self.bloat(row_bytes);
+        Ok(true)
+    }
+
+    fn flush(&self) -> Result<(), BackendError> {
+        self.with_tree(SledBackend::flush)
+    }
+}
+
+fn at(path: &Path) -> impl Fn(io::Error) -> BackendError {
+    move |error| BackendError::Store(format!("{}: {error}", path.display()))
+}
+
+/// Removes a file, or a folder with everything in it, if it is there.
+pub(super) fn remove(path: &Path) -> io::Result<()> {
+    let removed = if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
+    match removed {
+        Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
+        _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::kv::memory::Memory;
+
+    /// Rows are written and removed on both sides of the copy's position. A first attempt is cut short between the two renames.
+    #[test]
+    fn rewritten_during_writes() {
+        let (folder, model) = (tempfile::tempdir().unwrap(), Memory::default());
+        let dir = folder.path().join("rows");
+        let write = |store: &ShrinkingSled, key: u16, bytes: Option<usize>| {
+            let batch =
+                vec![(Bytes::copy_from_slice(&key.to_be_bytes()), bytes.map(|bytes| vec![7; bytes].into()))];
+            model.write(batch.clone()).and_then(|()| store.write(batch)).unwrap();
+        };
+        let store = ShrinkingSled::open(&dir).unwrap();
+        (0..600).for_each(|key| write(&store, key, Some(60_000)));
+        assert!(!store.shrink(600 * 60_000, u64::MAX).unwrap() && !store.shrink(0, SLACK_BYTES).unwrap());
+        assert!(store.shrink(0, u64::MAX).unwrap());
+        drop(store);
+        fs::rename(&dir, dir.with_extension(REPLACED_EXTENSION)).unwrap();
+
+        let store = ShrinkingSled::open(&dir).unwrap();
+        (0..64).for_each(|key| write(&store, key, Some(1)));
+        assert!(store.shrink(0, u64::MAX).unwrap());
+        (64..600).for_each(|key| write(&store, key, Some(1)));
+        for step in (0..100).take_while(|_| store.shrink(0, u64::MAX).unwrap()) {
+            for (key, bytes) in
+                [(step, None), (20 + step, Some(2)), (599 - step, None), (700 + step, Some(3))]
+            {
+                write(&store, key, bytes);
+            }
+        }
+        assert!(store.bloat(0) <= 2 && fs::read_dir(folder.path()).unwrap().count() == 1);
+        drop(store);
+        let all = |store: &dyn Backend| store.scan(b"", b"\xff", usize::MAX).unwrap();
+        assert!(all(&ShrinkingSled::open(&dir).unwrap()) == all(&model));
+    }
+}
