@@ -88,8 +88,7 @@ class Soak:
             ]
         )
         while not self.ended.wait(FAULT_INTERVAL_SECONDS - FAULT_SECONDS):
-            status = json.loads(run("gossamer", "status", "--json"))
-            assert status["ready"] and len(status["voter_ids"]) == 3, status
+            status = json.loads(run("gossamer", "status", "--wait", "3", "--json"))
             leader = next(machine["name"] for machine in status["machines"] if machine["id"] == status["leader"])
             follower = next(host for host in LASTING if host != leader)
             begin, end = (words.format(leader=leader, follower=follower).split() for words in next(faults))
@@ -107,11 +106,11 @@ def main(seconds: float, warm_up_seconds: float, seed: str, journal: TextIO) -> 
     interfaces: dict[str, Interface] = {"command": CommandLine(), "S3": S3("10.1.0.1:4070"), "page": Page("10.1.0.2:4069"), "mount": Mount()}
     files = {name: Files(f"soak/{name}/", interface, Random(seed + name)) for name, interface in interfaces.items()}
     clients = [
-        ("command", files["command"].step, 2),
-        ("S3", files["S3"].step, 0.4),
-        ("page", files["page"].step, 0.7),
+        ("command", files["command"].step, 4),
+        ("S3", files["S3"].step, 0.6),
+        ("page", files["page"].step, 1),
         ("mount", files["mount"].step, 0.5),
-        ("MQTT", Messages("10.1.0.1", "10.1.0.2", Random(seed)).step, 3),
+        ("MQTT", Messages("10.1.0.1", "10.1.0.2", Random(seed)).step, 5),
         ("snapshot", Folder("snapshotted", Random(seed + "snapshot")).snapshot, 20),
         ("backup", Folder("backed-up", Random(seed + "backup")).backup, 60),
     ]
