@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::future::join_all;
-use futures_util::stream::FuturesUnordered;
+use futures_util::stream::{FuturesOrdered, FuturesUnordered};
 use gossamer_proto::channel::within_rpc;
 use gossamer_proto::health::{connected_reports, unheard};
 use gossamer_proto::outage::{self, Outage};
@@ -13,7 +13,7 @@ use gossamer_proto::v1::door_client::DoorClient;
 use gossamer_proto::v1::{Code, DescribeRequest, Description, Failure, NodeReport, NodeState};
 use gossamer_world::network::BoxFuture;
 use tokio::sync::{Mutex, watch};
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::kind::Kind;
 use crate::queue_servers::{QueueServers, TargetedChannel, reported_addresses};
@@ -26,6 +26,10 @@ const OTHER_SERVERS_TIMEOUT: Duration = Duration::from_millis(250);
 const SURVEY_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long queue servers have to say why the cluster does not answer. The user should see the reason within two seconds.
 const CAUSE_TIMEOUT: Duration = Duration::from_millis(600);
+/// For so long, only the queue server in use is asked. If the cluster is merely busy, connections to the others would add to its load.
+const HEAD_START: Duration = Duration::from_millis(300);
+/// After all queue servers were silent, the others are left alone for so long: they may have more handshakes than they can finish.
+const SILENCE_BACKOFF: Duration = Duration::from_secs(5);
 /// Shortest time between two checks of why the cluster does not answer, however many requests are waiting.
 const MIN_CAUSE_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -140,31 +144,45 @@ pub(crate) struct Cause {
     pub(crate) is_passing: bool,
 }
 
-/// The cached result of the last check of why the cluster does not answer, and the time of that check.
+/// What the last checks of why the cluster does not answer have found.
 #[derive(Default)]
-pub(crate) struct LastCause(Mutex<Option<(Instant, Option<Cause>)>>);
+pub(crate) struct LastCause(Mutex<Checks>);
+
+#[derive(Default)]
+struct Checks {
+    /// The time and result of the last one.
+    last: Option<(Instant, Option<Cause>)>,
+    /// When all queue servers were asked, and the time ran out without any description.
+    silent_at: Option<Instant>,
+}
 
 impl Client {
     /// Why the cluster does not answer, as far as can be known; `None` means that there is a leader, so it should answer. Concurrent
     /// requests share the result: on a slow link, a hundred separate checks would delay the answers that the requests wait for.
     pub(crate) fn cause(&self) -> BoxFuture<'_, Option<Cause>> {
         Box::pin(async move {
-            let mut last = self.0.last_cause.0.lock().await;
-            if let Some((at, cause)) = &*last
+            let mut checks = self.0.last_cause.0.lock().await;
+            if let Some((at, cause)) = &checks.last
                 && at.elapsed() < MIN_CAUSE_INTERVAL
             {
                 return cause.clone();
             }
-            let cause = self.look_for_cause().await;
-            *last = Some((Instant::now(), cause.clone()));
+            let cause = self.look_for_cause(&mut checks.silent_at).await;
+            checks.last = Some((Instant::now(), cause.clone()));
             cause
         })
     }
 
-    async fn look_for_cause(&self) -> Option<Cause> {
+    async fn look_for_cause(&self, silent_at: &mut Option<Instant>) -> Option<Cause> {
         let queue_servers = &self.0.queue_servers;
-        let asked = queue_servers.clients().map(|(addr, mut client)| async move {
-            match timeout(CAUSE_TIMEOUT, client.describe(DescribeRequest::default())).await {
+        let deadline = Instant::now() + CAUSE_TIMEOUT;
+        let asks_all = silent_at.is_none_or(|at| at.elapsed() >= SILENCE_BACKOFF);
+        let asked = queue_servers.standby_clients().take(if asks_all { usize::MAX } else { 1 });
+        let asked = asked.enumerate().map(|(at, (addr, mut client))| async move {
+            if at > 0 {
+                sleep(HEAD_START).await;
+            }
+            match timeout_at(deadline, client.describe(DescribeRequest::default())).await {
                 Ok(Ok(description)) => Ok(description.into_inner()),
                 // Failures of learned queue servers are not reported, because the user did not name them.
                 _ if !queue_servers.is_configured(&addr) => Err(None),
@@ -174,11 +192,16 @@ impl Client {
             }
         });
         let (mut described, mut refusals) = (Vec::new(), Vec::new());
-        for answer in join_all(asked).await {
+        let mut answers: FuturesOrdered<_> = asked.collect();
+        while let Some(answer) = answers.next().await {
             match answer {
+                Ok(description) if Outage::of(&description).is_none() => return None,
                 Ok(description) => described.push(description),
                 Err(refusal) => refusals.extend(refusal),
             }
+        }
+        if asks_all && described.is_empty() && Instant::now() >= deadline {
+            *silent_at = Some(deadline);
         }
         // Among queue servers that are cut off, the one that hears the most nodes knows best.
         let heard = |description: &&Description| {
@@ -209,6 +232,9 @@ pub(crate) fn describe_once(
         for (addr, mut client) in queue_servers.clients() {
             match within_rpc(client.describe(DescribeRequest { at_once: !is_whole })).await {
                 Ok(answer) if !answer.get_ref().nodes.is_empty() => {
+                    if !refusals.is_empty() {
+                        queue_servers.continue_at(&addr);
+                    }
                     let mut description = answer.into_inner();
                     let last = *queue_servers.epoch().borrow();
                     if let Some(last) = last.filter(|last| *last != description.epoch) {

@@ -94,10 +94,20 @@ impl QueueServers {
     }
 
     fn server(&self, addr: &str) -> Result<Arc<Server>, ConnectError> {
-        let target = Target { cluster: self.cluster.clone(), epoch: None, node: 0 };
-        let client = DoorClient::with_interceptor(self.channels.grpc(addr)?, target)
-            .max_decoding_message_size(MESSAGE_BYTES);
-        Ok(Arc::new(Server::new(addr.to_owned(), client)))
+        let [client, standby] =
+            [self.channels.grpc(addr)?, self.channels.grpc_standing(addr)?].map(|channel| {
+                let target = Target { cluster: self.cluster.clone(), epoch: None, node: 0 };
+                DoorClient::with_interceptor(channel, target).max_decoding_message_size(MESSAGE_BYTES)
+            });
+        Ok(Arc::new(Server::new(addr.to_owned(), client, standby)))
+    }
+
+    /// Closes the connections to a queue server, once the requests on them are answered.
+    fn disconnect(&self, server: usize) {
+        let mut servers = self.servers.write().unwrap_or_else(PoisonError::into_inner);
+        if let Ok(unconnected) = self.server(&servers[server].addr) {
+            Arc::make_mut(&mut servers)[server] = unconnected;
+        }
     }
 
     fn servers(&self) -> Arc<Vec<Arc<Server>>> {
@@ -136,11 +146,22 @@ impl QueueServers {
 
     /// Address and client of each queue server, starting with the one in use.
     pub(crate) fn clients(&self) -> impl Iterator<Item = (String, DoorClient<TargetedChannel>)> {
+        self.in_order().map(|server| (server.addr.clone(), server.client.clone()))
+    }
+
+    /// Like [`QueueServers::clients`], with the standby connections to those that are not in use.
+    pub(crate) fn standby_clients(&self) -> impl Iterator<Item = (String, DoorClient<TargetedChannel>)> {
+        self.in_order().enumerate().map(|(at, server)| {
+            (server.addr.clone(), if at == 0 { &server.client } else { &server.standby }.clone())
+        })
+    }
+
+    fn in_order(&self) -> impl Iterator<Item = Arc<Server>> {
         // Read before the list: the list only grows, so the position stays valid.
         let current = self.current.load(Ordering::Relaxed);
         let mut servers = self.servers().to_vec();
         servers.rotate_left(current);
-        servers.into_iter().map(|server| (server.addr.clone(), server.client.clone()))
+        servers.into_iter()
     }
 
     /// Address and client of each known queue server, followed by those at the addresses `others`. The client does not remember `others`.
@@ -231,6 +252,13 @@ impl QueueServers {
     /// Switches to the queue server that follows `server` in the list.
     fn switch_to_next(&self, server: usize) {
         self.switch(server, (server + 1) % self.servers().len());
+    }
+
+    /// Switches to the queue server at `addr`, which has answered after others have failed.
+    pub(crate) fn continue_at(&self, addr: &str) {
+        if let Some(at) = self.servers().iter().position(|server| server.addr == addr) {
+            self.current.store(at, Ordering::Relaxed);
+        }
     }
 
     /// Switches to a queue server on another machine if the one in use runs on `host`.

@@ -15,14 +15,19 @@ use gossamer_proto::limits::{RPC, SILENCE};
 use gossamer_proto::v1::{DescribeRequest, NodeState, Request};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{QueueServers, reported_addresses};
+use super::{QueueServers, Stream, reported_addresses};
 
-/// Delay of the first comparison. Most commands are done by then.
-const FIRST_COMPARISON_DELAY: Duration = Duration::from_millis(100);
-/// Time between two later comparisons.
-const COMPARISON_INTERVAL: Duration = Duration::from_secs(1);
-/// Number of comparisons after which the client asks the cluster again for its queue servers.
-const COMPARISONS_PER_REFRESH: usize = 10;
+/// Delay of the first turn. Most commands are done by then.
+const FIRST_TURN_DELAY: Duration = Duration::from_millis(100);
+/// Shortest time between two later turns. A turn begins with a request.
+const TURN_INTERVAL: Duration = Duration::from_secs(1);
+/// Number of turns after which the client asks the cluster again for its queue servers.
+const TURNS_PER_REFRESH: usize = 10;
+/// A turn has a comparison if there were so many requests since the last one. In an overloaded cluster each client gets few requests done,
+/// and comparisons in every turn would be a large part of the load.
+const REQUESTS_PER_COMPARISON: usize = 32;
+/// With fewer requests, one of so many turns has a comparison.
+const MAX_TURNS_PER_COMPARISON: usize = 5;
 /// How many times quicker another queue server must be before the client switches: where all are about equally quick, a switch gains
 /// nothing.
 const SWITCH_FACTOR: u32 = 4;
@@ -40,28 +45,49 @@ pub(super) struct Comparisons {
 struct ComparisonState {
     due: Instant,
     turn: usize,
+    /// Requests since the last comparison.
+    requests: usize,
+    compared: usize,
     /// For each server, when it was last in use and how long it took to answer then.
     in_use: BTreeMap<usize, (Instant, Duration)>,
+}
+
+/// What is due in a turn.
+struct Turn {
+    refreshes: bool,
+    /// The number of its comparison, if it has one.
+    comparison: Option<usize>,
 }
 
 impl Comparisons {
     pub(super) fn new() -> Self {
         let state = ComparisonState {
-            due: Instant::now() + FIRST_COMPARISON_DELAY,
+            due: Instant::now() + FIRST_TURN_DELAY,
             turn: 0,
+            requests: 0,
+            compared: 0,
             in_use: BTreeMap::new(),
         };
         Comparisons { state: Mutex::new(state), began: AtomicBool::new(false) }
     }
 
-    /// The number of the comparison that is due now, if one is.
-    fn next(&self) -> Option<usize> {
+    /// Counts a request, and returns the turn that begins with it, if one does.
+    fn next(&self) -> Option<Turn> {
         let (mut state, now) = (self.state(), Instant::now());
-        (now >= state.due).then(|| {
-            state.due = now + COMPARISON_INTERVAL;
-            state.turn += 1;
-            state.turn
-        })
+        state.requests += 1;
+        if now < state.due {
+            return None;
+        }
+        state.due = now + TURN_INTERVAL;
+        state.turn += 1;
+        let compares =
+            state.requests >= REQUESTS_PER_COMPARISON || state.turn.is_multiple_of(MAX_TURNS_PER_COMPARISON);
+        let comparison = compares.then(|| {
+            state.requests = 0;
+            state.compared += 1;
+            state.compared
+        });
+        Some(Turn { refreshes: state.turn.is_multiple_of(TURNS_PER_REFRESH), comparison })
     }
 
     fn note_latency(&self, server: usize, latency: Duration) {
@@ -87,7 +113,7 @@ impl QueueServers {
             // The queue server in use may be unable to get even the first request done, so the client looks for others soon.
             let queue_servers = Arc::downgrade(self);
             tokio::spawn(async move {
-                sleep(FIRST_COMPARISON_DELAY).await;
+                sleep(FIRST_TURN_DELAY).await;
                 if let Some(queue_servers) = queue_servers.upgrade() {
                     queue_servers.ask_for_others(current).await;
                 }
@@ -95,16 +121,17 @@ impl QueueServers {
         }
         if let Some(turn) = self.comparisons.next() {
             let others = (0..self.configured).filter(|at| *at != current);
-            let other = others.clone().nth(turn % others.count().max(1));
+            let other = turn.comparison.and_then(|number| others.clone().nth(number % others.count().max(1)));
             let queue_servers = self.clone();
             tokio::spawn(async move {
-                if turn % COMPARISONS_PER_REFRESH == 0 {
+                if turn.refreshes {
                     queue_servers.ask_for_others(current).await;
                 }
                 if let Some(other) = other
                     && queue_servers.is_quicker(other, current).await == Some(true)
                 {
                     queue_servers.switch(current, other);
+                    queue_servers.disconnect(current);
                 }
             });
         }
@@ -119,7 +146,10 @@ impl QueueServers {
 
     /// Whether `other` answers much sooner than `current`, and knows a leader. `None` if one of them cannot be reached.
     async fn is_quicker(&self, other: usize, current: usize) -> Option<bool> {
-        let (here, there) = tokio::join!(self.measure_latency(current), self.measure_latency(other));
+        let servers = self.servers();
+        let (here, there) =
+            (servers[current].stream().await.ok()?, servers[other].standby_stream().await.ok()?);
+        let (here, there) = tokio::join!(measure_latency(&here), measure_latency(&there));
         let (here, there) = (here?, there?);
         self.comparisons.note_latency(current, here);
         let there = there.max(self.comparisons.last_latency(other).unwrap_or_default());
@@ -127,20 +157,19 @@ impl QueueServers {
             return Some(false);
         }
         // A queue server that is cut off from the nodes answers quickly, too.
-        let mut client = self.servers()[other].client.clone();
+        let mut client = servers[other].standby.clone();
         let description = within_rpc(client.describe(DescribeRequest::default())).await.ok()?.into_inner();
         let leads = |node: &NodeState| node.report.as_ref().is_some_and(|report| report.leading);
         let is_heard = |node: &NodeState| node.connected && u128::from(node.age_ms) < SILENCE.as_millis();
         Some(description.nodes.iter().any(|node| leads(node) && is_heard(node)))
     }
+}
 
-    /// How long a queue server takes for a request that it refuses at once; at most [`RPC`].
-    async fn measure_latency(&self, server: usize) -> Option<Duration> {
-        let stream = self.servers()[server].stream().await.ok()?;
-        let began = Instant::now();
-        match timeout(RPC, stream.ask(Request::default())).await {
-            Ok(answer) => answer.ok().map(|_| began.elapsed()),
-            Err(_) => Some(RPC),
-        }
+/// How long a queue server takes for a request that it refuses at once; at most [`RPC`].
+async fn measure_latency(stream: &Stream) -> Option<Duration> {
+    let began = Instant::now();
+    match timeout(RPC, stream.ask(Request::default())).await {
+        Ok(answer) => answer.ok().map(|_| began.elapsed()),
+        Err(_) => Some(RPC),
     }
 }

@@ -27,6 +27,9 @@ const MAX_ANSWER_WAITS: u32 = 64;
 pub(super) struct Server {
     pub(super) addr: String,
     pub(super) client: DoorClient<TargetedChannel>,
+    /// For questions while another server is in use. Its connection has few PINGs: those of hundreds of idle connections would take as much
+    /// of the server's time as its requests do.
+    pub(super) standby: DoorClient<TargetedChannel>,
     link: tokio::sync::Mutex<Link>,
     /// Number of failed attempts to open a stream.
     failed: AtomicU64,
@@ -54,8 +57,12 @@ pub(super) struct Stream {
 type PendingAnswers = Option<BTreeMap<u64, oneshot::Sender<Answer>>>;
 
 impl Server {
-    pub(super) fn new(addr: String, client: DoorClient<TargetedChannel>) -> Self {
-        Server { addr, client, link: tokio::sync::Mutex::default(), failed: AtomicU64::new(0) }
+    pub(super) fn new(
+        addr: String,
+        client: DoorClient<TargetedChannel>,
+        standby: DoorClient<TargetedChannel>,
+    ) -> Self {
+        Server { addr, client, standby, link: tokio::sync::Mutex::default(), failed: AtomicU64::new(0) }
     }
 
     /// Returns the live stream, or opens a new one.
@@ -70,7 +77,7 @@ impl Server {
         if self.failed.load(Ordering::Relaxed) > failed {
             return Err(link.why.clone());
         }
-        match self.open().await {
+        match self.open(self.client.clone()).await {
             Ok(stream) => {
                 link.stream = Some(stream.clone());
                 Ok(stream)
@@ -83,9 +90,13 @@ impl Server {
         }
     }
 
-    async fn open(&self) -> Result<Arc<Stream>, String> {
+    /// Opens a stream on the standby connection.
+    pub(super) async fn standby_stream(&self) -> Result<Arc<Stream>, String> {
+        self.open(self.standby.clone()).await
+    }
+
+    async fn open(&self, mut client: DoorClient<TargetedChannel>) -> Result<Arc<Stream>, String> {
         let (requests, queued) = mpsc::channel(MAX_QUEUED_REQUESTS);
-        let mut client = self.client.clone();
         let answers = timeout(CONNECT + RPC, client.submit(ReceiverStream::new(queued)))
             .await
             .map_err(|_| format!("the queue server at {} does not answer", self.addr))?

@@ -95,7 +95,7 @@ async fn quicker_queue_server() {
     let slow = quick.queue_server(Duration::from_millis(200)).await;
     let client = Fake::client_of(&[&slow, &quick]);
     client.put_bytes("a", content(1), PutOptions::default()).await.unwrap();
-    // The next comparison starts a second after the previous one, which has ended long before.
+    // The next comparison starts seconds after the previous one, which has ended long before.
     while quick.requests_for(Queue::Unspecified) < 2 {
         client.stat("a").await.unwrap();
     }
