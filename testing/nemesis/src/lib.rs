@@ -4,6 +4,7 @@
 //! - [`disk`]: a file system whose power can fail
 //! - [`lab`]: hosts on a LAN, their processes and links; [`cluster`]: a cluster on them
 //! - [`failover`]: how long clients wait when a process or a link fails
+//! - [`overload`]: many more clients than the cluster can serve
 //! - [`back`]: machines that come back with an older disk, without it, or after they were declared lost
 //! - [`run`]: a run of random faults: [`load`] is the clients' work, [`faults`] the faults, [`judge`] the verdict
 //!
@@ -21,4 +22,5 @@ pub mod faults;
 pub mod judge;
 pub mod lab;
 pub mod load;
+pub mod overload;
 pub mod run;

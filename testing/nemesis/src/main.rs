@@ -5,10 +5,11 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context;
-use clap::{Args, Parser, Subcommand};
+use clap::{Args, Parser, Subcommand, ValueEnum};
 use gossamer_nemesis::back;
 use gossamer_nemesis::cluster::{Cluster, Layout, Plan, Spread};
 use gossamer_nemesis::failover::{self, Fault, table};
+use gossamer_nemesis::overload::{self, Work};
 use gossamer_nemesis::run::{self, Settings};
 use gossamer_testbed::Need;
 
@@ -52,6 +53,17 @@ enum Action {
     Run(Run),
     /// Machines that come back with an older copy of their disk, without their disk, or after they were declared lost
     Back(Back),
+    /// Find how many clients saturate three machines, and run many more
+    Overload(Overload),
+}
+
+#[derive(Args)]
+struct Overload {
+    /// What the clients do; default: each of these, in a cluster of its own
+    #[arg(value_enum)]
+    works: Vec<Work>,
+    #[command(flatten)]
+    settings: overload::Settings,
 }
 
 #[derive(Args)]
@@ -114,6 +126,7 @@ fn main() -> ExitCode {
         Action::Failover(failover) => measure(&arguments.place, failover),
         Action::Run(run) => run_random_faults(&arguments.place, run),
         Action::Back(back) => run_back(&arguments.place, back),
+        Action::Overload(overload) => run_overload(&arguments.place, overload),
     };
     match ended {
         Ok(()) => ExitCode::SUCCESS,
@@ -190,6 +203,26 @@ fn run_back(place: &LabOptions, what: &Back) -> anyhow::Result<()> {
     let logs = place.logs("back");
     cluster.keep_logs(&logs)?;
     println!("{}", ended.with_context(|| format!("seed {}; logs: {}", place.seed, logs.display()))?);
+    Ok(())
+}
+
+fn run_overload(place: &LabOptions, what: &Overload) -> anyhow::Result<()> {
+    let works = if what.works.is_empty() { Work::value_variants() } else { &what.works };
+    let mut failures = Vec::new();
+    for &work in works {
+        let temporary = tempfile::Builder::new().prefix("gossamer-nemesis-").tempdir()?;
+        let folder = place.folder.clone().unwrap_or_else(|| temporary.path().to_owned());
+        let plan = place.plan(Layout::Machines, 3, folder);
+        let cluster =
+            Cluster::found(Plan { spare: work.hosts(), options: vec!["--plain".to_owned()], ..plan })?;
+        println!("{work:?}");
+        if let Err(error) = overload::run(&cluster, work, what.settings) {
+            let logs = place.logs(&format!("overload-{work:?}"));
+            cluster.keep_logs(&logs)?;
+            failures.push(format!("{work:?}: {error:#}; logs: {}", logs.display()));
+        }
+    }
+    anyhow::ensure!(failures.is_empty(), failures.join("\n"));
     Ok(())
 }
 

@@ -1,0 +1,109 @@
+//! Finds how many clients saturate a cluster, runs many more, and judges what happens during that overload and after it.
+//!
+//! - `work`: what a client does; `phase`: clients that work side by side for some time
+//!
+//! # What it does not guarantee
+//! - The rates of separate machines: clients and servers share the processors here.
+
+mod phase;
+mod work;
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, ensure};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
+use crate::cluster::{Cluster, WAIT_TIMEOUT};
+use phase::{Crowd, Phase};
+pub use work::Work;
+
+const STEP_TIME: Duration = Duration::from_secs(1);
+const FIRST_CLIENTS: usize = 4;
+const MAX_STEPS: usize = 11;
+/// The fewest clients that reach this share of the best rate saturate the cluster.
+const SATURATED_SHARE: f64 = 0.9;
+/// The share of the best rate that an overloaded cluster has to keep.
+const OVERLOADED_SHARE: f64 = 0.7;
+/// The cluster is normal again when it is healthy, and the clients that saturated it have this share of their former rate.
+const NORMAL_SHARE: f64 = 0.8;
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(10);
+const MAX_REFUSAL_TIME: Duration = Duration::from_secs(2);
+/// Requests that are not refused wait in line, at most for a third of a client's patience.
+const MAX_ANSWER_TIME: Duration = Duration::from_secs(10);
+
+/// How a cluster is overloaded.
+#[derive(Clone, Copy, Debug, clap::Args)]
+pub struct Settings {
+    /// How many times as many clients as saturate the cluster
+    #[arg(long, default_value_t = 10)]
+    times: usize,
+    /// How long they work
+    #[arg(long, default_value_t = 10)]
+    seconds: u64,
+}
+
+/// Overloads the cluster, and prints each phase. The cluster needs [`Work::hosts`] hosts without a node.
+pub fn run(cluster: &Cluster, work: Work, settings: Settings) -> anyhow::Result<()> {
+    let files = getrlimit(Resource::Nofile);
+    setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files })?;
+    let mut crowd = Crowd::new(cluster, work)?;
+    let watch = cluster.watch()?;
+    let term = || watch.until("a leader", WAIT_TIMEOUT, |seen| Some(seen.report(seen.leader()?)?.term));
+    let first_term = term()?;
+
+    let (saturated, best_rate) = saturate(&mut crowd)?;
+    let clients = (saturated.clients * settings.times).max(work.min_clients());
+    // The further clients all connect at once, and that counts against the rate.
+    let overloaded = crowd.work(clients, Duration::from_secs(settings.seconds))?;
+    let share = overloaded.rate() / best_rate;
+    println!("{overloaded}: {share:.2} of the best rate");
+    let recovery = recover(cluster, &mut crowd, &saturated)?;
+    println!("  normal after {recovery:.1?}");
+
+    ensure!(term()? == first_term, "there was an election");
+    overloaded.check_failures()?;
+    ensure!(share >= OVERLOADED_SHARE, "only {share:.2} of the best rate");
+    ensure!(overloaded.answered.iter().all(|time| *time <= MAX_ANSWER_TIME), "a request waited too long");
+    ensure!(overloaded.refused.iter().all(|time| *time <= MAX_REFUSAL_TIME), "a refusal took too long");
+    ensure!(work != Work::S3Flood || !overloaded.refused.is_empty(), "the flood reached no limit");
+    Ok(())
+}
+
+/// Doubles the clients until two doublings have gained nothing. Returns the phase that saturated the cluster, and the best rate.
+fn saturate(crowd: &mut Crowd) -> anyhow::Result<(Phase, f64)> {
+    let mut phases = Vec::new();
+    for step in 0..MAX_STEPS {
+        let clients = FIRST_CLIENTS << step;
+        // The best rate is that of clients which are connected already.
+        crowd.connect(clients)?;
+        let phase = crowd.work(clients, STEP_TIME)?;
+        println!("{phase}");
+        phase.check_failures()?;
+        phases.push(phase);
+        let best_rate = phases.iter().map(Phase::rate).fold(0.0, f64::max);
+        let saturated = phases.iter().position(|phase| phase.rate() >= SATURATED_SHARE * best_rate);
+        if let Some(saturated) = saturated.filter(|saturated| saturated + 2 <= step) {
+            return Ok((phases.swap_remove(saturated), best_rate));
+        }
+    }
+    anyhow::bail!("the cluster was never saturated")
+}
+
+/// Returns how long the cluster takes to be normal again, including the phase that shows it.
+fn recover(cluster: &Cluster, crowd: &mut Crowd, before: &Phase) -> anyhow::Result<Duration> {
+    let began = Instant::now();
+    loop {
+        let phase = crowd.work(before.clients, STEP_TIME)?;
+        println!("{phase}");
+        phase.check_failures()?;
+        let status = cluster.command(cluster.clients(), &["status", "--json"])?;
+        let status = status.json().pop().context(status.stderr)?;
+        ensure!(began.elapsed() <= RECOVERY_TIMEOUT, "not normal in time; concerns: {}", status["concerns"]);
+        if status["healthy"] == true
+            && phase.refused.is_empty()
+            && phase.rate() >= NORMAL_SHARE * before.rate()
+        {
+            return Ok(began.elapsed());
+        }
+    }
+}
