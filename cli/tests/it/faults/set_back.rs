@@ -216,7 +216,8 @@ fn whole_cluster_is_restored() {
         assert_eq!(suspended(&cluster), 2, "the third may have more");
         cluster.wait("them to say for what they wait", || {
             let status = cluster.run(&["status", "--json"]).text();
-            (status.contains("waits for node") && status.contains("may have later files")).then_some(())
+            let words = ["has an older copy of its folder\"", "waits for node", "may have later files"];
+            words.iter().all(|words| status.contains(words)).then_some(())
         });
         cluster.start_again(nodes[2]);
         cluster.wait_voters(3);
