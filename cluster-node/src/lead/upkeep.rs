@@ -54,6 +54,7 @@ pub async fn run(lead: Lead, shutdown: CancellationToken) {
 struct Upkeep {
     /// The term in which this node leads.
     term: u64,
+    began: Instant,
     expired: Instant,
     collected: Instant,
     /// When the other voters were last asked whether they need a Collect.
@@ -74,6 +75,7 @@ impl Upkeep {
         let now = Instant::now();
         Upkeep {
             term,
+            began: now,
             expired: now,
             collected: now,
             surveyed: now,
@@ -122,6 +124,17 @@ impl Upkeep {
         Ok(())
     }
 
+    /// Nobody waits for such a Collect, so it must not cost an interrupted upload its chunks.
+    fn is_early_collect_due(&self, lead: &Lead) -> bool {
+        // What was uploaded to a former leader may be only on other nodes.
+        let knows_uploads =
+            !lead.catalogue.placement().is_selective() || self.began.elapsed() >= lead.config.collect_every;
+        self.early_collects > 0
+            && self.collected.elapsed() >= MASS_DELETION_COLLECT_INTERVAL
+            && knows_uploads
+            && !lead.chunks.holds_uploads()
+    }
+
     /// Returns whether a voter is short of room that a Collect would free or most files are gone, and the last one is long enough ago.
     async fn is_collect_urgent(&mut self, lead: &Lead) -> bool {
         let own = lead.chunks.outlook();
@@ -129,9 +142,7 @@ impl Upkeep {
         if self.collected.elapsed() < LOW_SPACE_COLLECT_INTERVAL.max(pinning).min(lead.config.collect_every) {
             return false;
         }
-        if own.needs_collect
-            || (self.early_collects > 0 && self.collected.elapsed() >= MASS_DELETION_COLLECT_INTERVAL)
-        {
+        if own.needs_collect || self.is_early_collect_due(lead) {
             return true;
         }
         if lead.catalogue.placement().is_selective() {

@@ -17,6 +17,11 @@ impl Chunks {
             && self.counts.unexpanded.load(Ordering::Relaxed) == 0
     }
 
+    /// Returns whether chunks seem to be held for an upload, which may be running or interrupted. Does not block.
+    pub fn holds_uploads(&self) -> bool {
+        !locked(&self.unreferenced).is_all_released()
+    }
+
     /// Notes that all unreferenced chunks were examined after the Collect with this number.
     pub(crate) fn swept(&self, number: u64) {
         if self.may_free_after(number) {

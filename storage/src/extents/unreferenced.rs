@@ -39,6 +39,10 @@ impl Unreferenced {
         }
     }
 
+    pub(super) fn is_all_released(&self) -> bool {
+        self.bytes <= self.released.values().sum()
+    }
+
     pub(super) fn ever_released(&self) -> u64 {
         self.ever_released
     }
