@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use gossamer_proto::level;
 use gossamer_proto::limits::RPC;
-use gossamer_proto::mount::{MAX_SESSIONS, MAX_SILENCE};
-use gossamer_proto::rights::Rights;
+use gossamer_proto::mount::{KEY_SHARE_DIVISOR, MAX_SESSIONS, MAX_SILENCE};
+use gossamer_proto::rights::{MEMBER, Rights};
 use gossamer_proto::v1::{self, MountRefusal, command, mount_change, outcome, task};
 use gossamer_world::known_bug::{self, KnownBug};
 use tokio_util::sync::CancellationToken;
@@ -25,7 +25,7 @@ pub use renewals::Renewals;
 
 /// How long a session may be silent if it is in nobody's way, as that of a sleeping laptop.
 const IDLE_SILENCE: Duration = Duration::from_secs(24 * 3600);
-/// The same, while more than half of all possible sessions exist.
+/// The same, while more than half of all possible sessions exist, in the cluster or for its key.
 const CROWDED_SILENCE: Duration = Duration::from_secs(60);
 /// Time between two searches for such sessions.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
@@ -55,8 +55,10 @@ async fn sweep(lead: &Lead, term: u64) {
         tokio::time::sleep(SWEEP_INTERVAL).await;
         lead.renewals.retain(|id| lead.catalogue.mounts().get(id).is_some());
         let sessions = lead.catalogue.mounts();
-        let silence = if sessions.all().len() > MAX_SESSIONS / 2 { CROWDED_SILENCE } else { IDLE_SILENCE };
         for session in sessions.all() {
+            let of_key = sessions.all().filter(|other| other.by == session.by && other.by != MEMBER).count();
+            let is_crowded = sessions.all().len().max(of_key * KEY_SHARE_DIVISOR as usize) > MAX_SESSIONS / 2;
+            let silence = if is_crowded { CROWDED_SILENCE } else { IDLE_SILENCE };
             end_after(lead, session.id, silence, term).await;
         }
     }
