@@ -41,7 +41,14 @@ pub(super) fn copy_store(
     let former = files.list(&kept.join(on_disk::OLD_SLED_FILE));
     let is_older = former.is_err_and(|error| error.kind() == io::ErrorKind::NotADirectory);
     let within = if is_older { Path::new("") } else { Path::new(on_disk::ROWS_DIR) };
-    copy_files(files, &kept.join(within), &dir.join(within))
+    let mut from = kept.join(within);
+    if !files.exists(&from).unwrap_or(true)
+        && files.exists(&from.with_extension(on_disk::REPLACED_EXTENSION)).unwrap_or(false)
+    {
+        // The node died while it replaced the folder by a smaller one.
+        from.set_extension(on_disk::REPLACED_EXTENSION);
+    }
+    copy_files(files, &from, &dir.join(within))
         .map_err(|error| BackendError::Store(format!("{}: {error}", kept.display())))?;
     open_sled(dir)
 }

@@ -45,6 +45,8 @@ pub trait Backend: Send + Sync {
     fn tidy(&self) -> Result<bool, BackendError> {
         Ok(false)
     }
+    /// Leaves the files as they are from the next flush on, unless rows are written.
+    fn stop_tidying(&self) {}
     /// Does a part of the work that makes its files fit rows of this size, with so much free space. Returns whether there was any.
     fn shrink(&self, _row_bytes: u64, _free_bytes: u64) -> Result<bool, BackendError> {
         Ok(false)

@@ -27,6 +27,7 @@ impl Gate {
     /// Refuses every write from now on. Writes in progress have ended when this returns. Reads still work.
     pub fn close(&self) {
         *self.open.write().unwrap_or_else(PoisonError::into_inner) = false;
+        self.inner.stop_tidying();
     }
 
     /// Returns a guard that is held during a write.

@@ -1,6 +1,6 @@
 //! sled, rewritten into a new folder once its file is mostly empty (ADR 78). sled reuses space, but gives back only the end of its file.
 //!
-//! The rows are copied a part at a time, and writes go to both trees meanwhile. Then the copy takes the name of the folder.
+//! The rows are copied and compared a part at a time, and writes go to both trees meanwhile. Then the copy takes the name of the folder.
 //!
 //! # Invariants
 //! - After a kill, the next start finds one complete tree, and removes the other.
@@ -8,6 +8,7 @@
 
 use std::fs;
 use std::io::{self, ErrorKind};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError, RwLock};
 
@@ -16,14 +17,20 @@ use bytes::Bytes;
 use super::backend::{Backend, BackendError, Batch, after};
 use super::sled_backend::SledBackend;
 
+const SLED_FILE: &str = "db";
 const COPY_EXTENSION: &str = "new";
-const REPLACED_EXTENSION: &str = "old";
+/// The extension of the folder whose place the copy takes.
+pub const REPLACED_EXTENSION: &str = "old";
 /// A file is rewritten if it is this many times as large as its rows. Merges of runs alone do not take it that far.
 const BLOAT_FACTOR: u64 = 8;
 /// Counted in addition to the rows, so that a file of a few segments stays as it is.
 const SLACK_BYTES: u64 = 4 << 20;
 /// Number of rows that one step copies.
 const STEP_ROWS: usize = 64;
+/// sled reads all that was written since it was last opened. Opening the copy after so many steps keeps each of them short.
+const STEPS_PER_OPENING: u64 = 256;
+/// Bytes of the replaced tree that one step frees.
+const CUT_BYTES: u64 = 256 << 20;
 
 /// One tree of sled.
 pub(super) struct ShrinkingSled {
@@ -36,10 +43,24 @@ pub(super) struct ShrinkingSled {
 
 #[derive(Default)]
 struct Rewrite {
-    /// The new tree, and the first key that has yet to be copied.
-    copy: Option<(SledBackend, Bytes)>,
-    /// The bloat after the last step. The next attempt waits until it has doubled, so that one that does not help is not repeated.
+    copy: Option<NewTree>,
+    /// The bloat after the last attempt. The next one waits until it has doubled, so that one that does not help is not repeated.
     last_bloat: u64,
+}
+
+struct NewTree {
+    tree: SledBackend,
+    pass: Pass,
+    /// The first key that the pass has not reached.
+    from: Bytes,
+    steps: u64,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Pass {
+    Copying,
+    /// sled does not report it if it finds only a part of its file when it is opened.
+    Comparing,
 }
 
 impl ShrinkingSled {
@@ -71,34 +92,60 @@ impl ShrinkingSled {
 
     /// How many times as large as its rows the file is.
     fn bloat(&self, row_bytes: u64) -> u64 {
-        fs::metadata(self.dir.join("db")).map_or(0, |file| file.len()) / (row_bytes + SLACK_BYTES)
+        fs::metadata(self.dir.join(SLED_FILE)).map_or(0, |file| file.len()) / (row_bytes + SLACK_BYTES)
     }
 
-    /// Copies some rows. After the last ones, the copy is closed, and `rewrite` has none.
-    fn copy_some(&self, rewrite: &mut Rewrite) -> Result<(), BackendError> {
+    /// Copies or compares some rows. Returns `None` once the copy is complete and closed.
+    fn step(&self, begun: Option<NewTree>) -> Result<Option<NewTree>, BackendError> {
         let dir = self.dir.with_extension(COPY_EXTENSION);
-        let (copy, from) = match rewrite.copy.take() {
-            Some(begun) => begun,
-            None => {
-                remove(&dir).map_err(at(&dir))?;
-                (SledBackend::open(&dir)?, Bytes::new())
+        let Some(mut copy) = begun else {
+            remove(&dir).map_err(at(&dir))?;
+            return Ok(Some(NewTree {
+                tree: SledBackend::open(&dir)?,
+                pass: Pass::Copying,
+                from: Bytes::new(),
+                steps: 0,
+            }));
+        };
+        let rows = self.scan(&copy.from, b"\xff", STEP_ROWS)?;
+        let next = rows.last().map(|(key, _)| after(key));
+        if copy.pass == Pass::Copying {
+            copy.tree.write(rows.into_iter().map(|(key, value)| (key, Some(value))).collect())?;
+            copy.steps += 1;
+            if next.is_none() || copy.steps.is_multiple_of(STEPS_PER_OPENING) {
+                drop(copy.tree);
+                copy.tree = SledBackend::open(&dir)?;
             }
+        } else if copy.tree.scan(&copy.from, b"\xff", STEP_ROWS)? != rows {
+            return Err(BackendError::Row("the copy differs".to_owned()));
+        }
+        Ok(match (next, copy.pass) {
+            (Some(from), _) => Some(NewTree { from, ..copy }),
+            (None, Pass::Copying) => Some(NewTree { pass: Pass::Comparing, from: Bytes::new(), ..copy }),
+            (None, Pass::Comparing) => None,
+        })
+    }
+
+    /// Frees a part of the replaced tree: a large file takes seconds to remove. Returns whether there was any.
+    fn cut_replaced(&self) -> io::Result<bool> {
+        let replaced = self.dir.with_extension(REPLACED_EXTENSION);
+        let Ok(file) = fs::File::options().write(true).open(replaced.join(SLED_FILE)) else {
+            return Ok(false);
         };
-        let rows = self.scan(&from, b"\xff", STEP_ROWS)?;
-        let Some(next) = rows.last().map(|(key, _)| after(key)) else {
-            drop(copy);
-            // sled reads all that was written since it was last opened. Readers should not wait for that.
-            return SledBackend::open(&dir).map(drop);
-        };
-        copy.write(rows.into_iter().map(|(key, value)| (key, Some(value))).collect())?;
-        rewrite.copy = Some((copy, next));
-        Ok(())
+        match file.metadata()?.len().checked_sub(CUT_BYTES) {
+            Some(rest) => file.set_len(rest)?,
+            None => remove(&replaced)?,
+        }
+        Ok(true)
     }
 
     fn give_up(&self, rewrite: &mut Rewrite, why: &dyn std::fmt::Display) {
-        rewrite.copy = None;
+        let closed = without_panic(|| {
+            rewrite.copy = None;
+            Ok(())
+        });
         let removed = remove(&self.dir.with_extension(COPY_EXTENSION));
-        tracing::warn!(%why, ?removed, "the catalogue keeps its unused space");
+        tracing::warn!(%why, ?closed, ?removed, "the catalogue keeps its unused space");
     }
 
     fn replace(&self) -> Result<(), BackendError> {
@@ -109,9 +156,8 @@ impl ShrinkingSled {
             .and_then(|()| fs::rename(dir.with_extension(COPY_EXTENSION), dir))
             .map_err(at(dir))?;
         *tree = Some(SledBackend::open(dir)?);
-        drop(tree);
         tracing::info!("the catalogue was rewritten, to give back unused space");
-        remove(&replaced).map_err(at(&replaced))
+        Ok(())
     }
 }
 
@@ -122,7 +168,7 @@ impl Backend for ShrinkingSled {
 
     fn write(&self, batch: Batch) -> Result<(), BackendError> {
         let mut rewrite = self.rewrite();
-        if let Some(Err(error)) = rewrite.copy.as_ref().map(|(copy, _)| copy.write(batch.clone())) {
+        if let Some(Err(error)) = rewrite.copy.as_ref().map(|copy| copy.tree.write(batch.clone())) {
             self.give_up(&mut rewrite, &error);
         }
         self.with_tree(|tree| tree.write(batch))
@@ -134,6 +180,14 @@ impl Backend for ShrinkingSled {
 
     fn shrink(&self, row_bytes: u64, free_bytes: u64) -> Result<bool, BackendError> {
         let mut rewrite = self.rewrite();
+        match self.cut_replaced() {
+            Ok(false) => {}
+            cut => {
+                return Ok(cut
+                    .inspect_err(|error| tracing::debug!(%error, "the replaced catalogue stays"))
+                    .is_ok());
+            }
+        }
         let room_bytes = BLOAT_FACTOR * (row_bytes + SLACK_BYTES);
         if rewrite.copy.is_none() {
             if self.bloat(row_bytes) < BLOAT_FACTOR.max(2 * rewrite.last_bloat) || free_bytes < 2 * room_bytes
@@ -144,10 +198,13 @@ impl Backend for ShrinkingSled {
             self.give_up(&mut rewrite, &"the disk is filling up");
             return Ok(false);
         }
-        match self.copy_some(&mut rewrite) {
+        match without_panic(|| self.step(rewrite.copy.take())) {
+            Ok(Some(copy)) => {
+                rewrite.copy = Some(copy);
+                return Ok(true);
+            }
+            Ok(None) => self.replace()?,
             Err(error) => self.give_up(&mut rewrite, &error),
-            Ok(()) if rewrite.copy.is_none() => self.replace()?,
-            Ok(()) => {}
         }
         rewrite.last_bloat = self.bloat(row_bytes);
         Ok(true)
@@ -156,6 +213,12 @@ impl Backend for ShrinkingSled {
     fn flush(&self) -> Result<(), BackendError> {
         self.with_tree(SledBackend::flush)
     }
+}
+
+/// sled panics if its last sync fails.
+fn without_panic<T>(call: impl FnOnce() -> Result<T, BackendError>) -> Result<T, BackendError> {
+    catch_unwind(AssertUnwindSafe(call))
+        .unwrap_or_else(|_| Err(BackendError::Store("it panicked".to_owned())))
 }
 
 fn at(path: &Path) -> impl Fn(io::Error) -> BackendError {

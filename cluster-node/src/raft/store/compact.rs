@@ -90,7 +90,7 @@ pub(in crate::raft) async fn run(
         }
         // The log cannot be cut before rows that the catalogue's store has not written yet. The store counts the bytes of these
         // rows, not those of the files, so it may not flush in time by itself.
-        if bytes > 2 * bound && !matches!(catalogue.unsettled(), Ok(None)) {
+        if bytes > 2 * bound {
             let catalogue = catalogue.clone();
             if let Err(error) = blocking.run(move || catalogue.flush()).await {
                 tracing::warn!(%error, "the log grows: the catalogue's store does not take what it covers");

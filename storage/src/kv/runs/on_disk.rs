@@ -13,6 +13,7 @@ use gossamer_world::World;
 
 use super::Runs;
 use crate::kv::backend::{Backend, BackendError, after};
+pub use crate::kv::shrinking::REPLACED_EXTENSION;
 use crate::kv::shrinking::{ShrinkingSled, remove};
 use crate::kv::sled_backend::SledBackend;
 

@@ -66,8 +66,9 @@ struct BufferState {
     is_writing_back: bool,
     /// The batches before this number slow scans down.
     hurried_upto: u64,
-    /// The number of batches at the last flush. The store is left alone until there are more, because the node may be stopping.
-    flushed: u64,
+    /// Number of flushes that are under way. They go before tidying.
+    flushing: usize,
+    is_tidying_over: bool,
     failed: Option<String>,
     /// Whether the thread has to end.
     must_end: bool,
@@ -142,7 +143,7 @@ impl WriteBuffer {
     fn tidy(&self) -> bool {
         let _passing = self.passing.lock().unwrap_or_else(PoisonError::into_inner);
         let mut state = self.state();
-        if state.is_urgent() || state.flushed == state.recent.written() {
+        if state.is_urgent() || state.is_tidying_over || state.flushing > 0 {
             return false;
         }
         state.is_writing_back = true;
@@ -193,7 +194,6 @@ impl WriteBuffer {
     /// Returns once everything written before the call is in the store.
     fn write_back(&self) -> Result<(), BackendError> {
         let upto = self.state().recent.written();
-        self.state().flushed = upto;
         // All batches go in one write, because the store merges runs in each write, and a stopping node has little time.
         while self.write_back_some(upto, usize::MAX)? {}
         Ok(())
@@ -301,13 +301,20 @@ impl Backend for WriteBehind {
         })
     }
 
+    fn stop_tidying(&self) {
+        self.shared.state().is_tidying_over = true;
+    }
+
     fn row_bytes(&self) -> Option<u64> {
         let waiting = self.shared.state().recent.bytes() as u64;
         Some(waiting + self.shared.below.row_bytes()?)
     }
 
     fn flush(&self) -> Result<(), BackendError> {
-        self.shared.write_back()?;
+        self.shared.state().flushing += 1;
+        let written = self.shared.write_back();
+        self.shared.state().flushing -= 1;
+        written?;
         self.shared.below.flush()
     }
 
