@@ -100,6 +100,7 @@ async fn compact(world: &World, chunks: &Arc<Chunks>, pause: Duration) -> Result
 
 /// Writes inventories for a while. After an upgrade all are lacking, and the disk has other work, too.
 async fn take_inventories(world: &World, chunks: &Arc<Chunks>) -> Result<(), ChunkError> {
+    step(world, chunks, Chunks::sync_small_chunks).await?;
     let deadline = Instant::now() + REVIEW_INTERVAL / 2;
     while step(world, chunks, Chunks::take_inventory).await? && Instant::now() < deadline {}
     Ok(())

@@ -37,7 +37,10 @@ impl Chunks {
                 unknown.push(new);
             }
         }
-        self.drop_lost(&surveys)?;
+        if self.drop_lost(&surveys)? > 0 {
+            // An earlier record of such a chunk may still be whole.
+            surveys.iter_mut().for_each(|survey| survey.has_lost_rows = true);
+        }
         for survey in &surveys {
             if self.unless_disk_fails(&survey.disk, self.index_disk(survey))?.is_some()
                 && let Some(new) = disks.iter().find(|new| new.slot == survey.disk.slot)
@@ -129,12 +132,12 @@ impl Chunks {
     }
 
     /// Drops rows that point beyond the end of an extent or to a missing one. In doubtful extents, also drops rows whose record
-    /// is not whole. Counts the bytes of the others. [`Chunks::index_extent`] voids the torn records.
+    /// is not whole. Returns their number, and counts the bytes of the others. [`Chunks::index_extent`] voids the torn records.
     ///
     /// The index survives a failed sync, and also a power loss followed by a kill, but the records may not. After a kill it may also
     /// contain rows of freed extents again, if their removal was still in memory.
-    fn drop_lost(&self, surveys: &[Survey]) -> Result<(), ChunkError> {
-        let (mut after, mut crashed) = (None, 0u64);
+    fn drop_lost(&self, surveys: &[Survey]) -> Result<u64, ChunkError> {
+        let (mut after, mut dropped, mut crashed) = (None, 0, 0u64);
         loop {
             let page = self.page(b'L', after.as_ref(), PAGE_ROWS)?;
             let Some((last, _)) = page.last() else { break };
@@ -144,6 +147,7 @@ impl Chunks {
                 let Some(survey) = surveys.iter().find(|survey| survey.disk.slot == Slot::of(at.extent))
                 else {
                     self.forget(&hash, &at, Loss::Crash)?;
+                    dropped += 1;
                     continue;
                 };
                 let end = locked(&survey.disk.layout).extents.get(&at.extent).map(|extent| extent.end);
@@ -167,6 +171,7 @@ impl Chunks {
                 if loss == Loss::Disk {
                     tracing::warn!(%hash, extent = at.extent, "a chunk of the index is not in its extent any more");
                 }
+                dropped += 1;
                 crashed += u64::from(loss == Loss::Crash);
                 self.forget(&hash, &at, loss)?;
             }
@@ -174,7 +179,7 @@ impl Chunks {
         if crashed > 0 {
             tracing::info!(chunks = crashed, "freed chunks were in the index again, after a kill");
         }
-        Ok(())
+        Ok(dropped)
     }
 
     /// Adds the records of one extent, from byte `from`, that the index lacks. If a chunk has two records, the later one counts: it was
@@ -211,7 +216,9 @@ impl Chunks {
                 };
                 continue;
             }
-            found.insert(hash, at);
+            if survey.has_lost_rows || (at.extent, at.offset) >= survey.indexed {
+                found.insert(hash, at);
+            }
             if found.len() == PAGE_ROWS {
                 self.add_found(survey, std::mem::take(&mut found))?;
             }

@@ -21,6 +21,8 @@ pub(super) struct Survey {
     pub(super) headers: BTreeMap<u64, Option<ExtentHeader>>,
     /// The extent and offset up to which the index has its records.
     pub(super) indexed: (u64, u64),
+    /// Whether the start has dropped rows, so that the index may lack even some of those.
+    pub(super) has_lost_rows: bool,
     pub(super) after_crash: bool,
     pub(super) durable_below: u64,
     /// The first extent whose rows cannot be trusted, unless it is among `synced`.
@@ -84,6 +86,7 @@ impl Chunks {
             doubtful,
             synced,
             unsynced,
+            has_lost_rows: false,
             is_late: false,
         })
     }

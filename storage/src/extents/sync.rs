@@ -80,6 +80,16 @@ impl Chunks {
         if self.disks().iter().any(|disk| disk.syncing.is_due()) { self.sync() } else { Ok(()) }
     }
 
+    /// Syncs the data folder if a full extent of small chunks waits for that. No write asks for it, because the log has them, but a start
+    /// after a kill would check each one.
+    pub(crate) fn sync_small_chunks(&self) -> Result<(), ChunkError> {
+        let Some(first) = self.folder.syncing.first_unsynced() else { return Ok(()) };
+        let is_due = locked(&self.folder.layout)
+            .sealed()
+            .any(|(number, extent)| number >= first && extent.large < extent.live / 2);
+        if is_due { self.folder.sync() } else { Ok(()) }
+    }
+
     /// Waits until a write or a sync in the data folder has failed. The node must then stop, and the operation is never retried.
     pub async fn failed(&self) -> io::Error {
         io::Error::other(self.folder.failed.noted().await)
