@@ -7,6 +7,7 @@ use gossamer_proto::health::connected_reports;
 use gossamer_proto::limits::{CLIENT_PATIENCE, RPC};
 use gossamer_proto::setting::{Setting, SettingError};
 use gossamer_proto::typed;
+use gossamer_proto::v1::Description;
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
@@ -52,13 +53,26 @@ pub(super) async fn confirm_lowering(client: &Client, copies: u64) -> Result<(),
     question::confirm(&format!("keep only {copies} copies of large files, so that losing {copies} machines at once loses most of them")).await
 }
 
-/// Asks the user if a running node is to be removed with its copies.
+/// Whether some content of large files is only on machines that do not answer.
+pub(super) fn has_unheard_shards(description: &Description) -> bool {
+    connected_reports(description)
+        .filter_map(|report| report.spread.as_ref())
+        .any(|spread| spread.unheard_shards > 0)
+}
+
+/// Asks the user if a node is to be removed with copies that are needed.
 pub(super) async fn confirm_removal(client: &Client, id: u64) -> Result<(), Failure> {
-    // The removal itself says why the cluster cannot be asked, and never takes a last copy.
+    // The removal itself says why the cluster cannot be asked, and never takes the last copy of a running node.
     let Ok(Ok(description)) = tokio::time::timeout(RPC, client.describe()).await else { return Ok(()) };
     let share = connected_reports(&description)
         .find(|report| report.id == id)
         .and_then(|report| report.share.as_ref());
+    if share.is_none() && has_unheard_shards(&description) {
+        return question::confirm(&format!(
+            "remove node {id}, although it may have the last copy of large files"
+        ))
+        .await;
+    }
     if share.is_none_or(|share| !share.is_spread || share.is_drained) {
         return Ok(());
     }
@@ -100,6 +114,12 @@ async fn drain_and_wait(common: &Common, client: &Client, id: u64) -> Result<(),
                 return Err(Failure::new(UNAVAILABLE, why));
             }
             DrainProgress::Silent => {}
+            DrainProgress::Left(0) if !common.quiet && told.elapsed() >= PROGRESS_INTERVAL => {
+                tell!(
+                    "gossamer: node {id} waits for one of its disks, which may have more: see `gossamer disk list` there"
+                );
+                (told, heard) = (Instant::now(), Instant::now());
+            }
             DrainProgress::Left(bytes) if !common.quiet && told.elapsed() >= PROGRESS_INTERVAL => {
                 let hint = if before.replace(bytes) == Some(bytes) {
                     ", and nothing moves: see `gossamer status`"

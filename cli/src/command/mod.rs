@@ -238,6 +238,9 @@ fn interrupted(command: &Command) -> &'static str {
         Command::Bench(_) => "interrupted; `gossamer rm -r bench/` removes what was stored",
         Command::Rm(_) => "interrupted; the files may still be removed, see `gossamer ls`",
         Command::Recover(_) => "interrupted; the cluster may still be recovered, see `gossamer status`",
+        Command::Node(node) if matches!(node.action, Some(args::NodeAction::Drain(_))) => {
+            "interrupted; the cluster goes on with it, see `gossamer nodes`"
+        }
         Command::Node(_) => "interrupted; the node may still be removed, see `gossamer nodes`",
         Command::Config(_) => "interrupted; the setting may still be changed, see `gossamer config`",
         Command::Disk(_) => "interrupted; the node goes on with the change, see `gossamer disk list`",

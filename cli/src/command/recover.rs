@@ -217,7 +217,7 @@ fn lost_content(left: &Left) -> String {
     match left.lost_shards() {
         0 => String::new(),
         shards => format!(
-            "; most large files may be lost, because no machine that answers was to store {shards} of their {SHARDS} shards (`gossamer verify` will list them)"
+            "; most large files may be lost, because no machine that answers was to store {shards} of their {SHARDS} shards (`gossamer verify` lists them once the lost machines are removed)"
         ),
     }
 }

@@ -7,7 +7,7 @@ use gossamer_client::NodeVerify;
 use gossamer_proto::hex;
 use serde::Serialize;
 
-use super::{client, nodes};
+use super::{client, copies, nodes};
 use crate::args::Common;
 use crate::cause;
 use crate::failure::{FAILED, Failure};
@@ -109,12 +109,17 @@ pub(super) async fn run(common: &Common) -> Result<(), Failure> {
                     `gossamer verify --drop-lost`";
         return Err(Failure::new(FAILED, what));
     }
+    if unread > 0 && client.describe().await.is_ok_and(|description| copies::has_unheard_shards(&description))
+    {
+        let what = "verify: large files may be lost with the silent nodes; start those, or `gossamer node remove` them, and verify again";
+        return Err(Failure::new(FAILED, what));
+    }
     if wrong > 0 {
         return Err(Failure::new(
             FAILED,
             format!(
                 "verify: {wrong} of {} nodes have errors; bad chunks are being fetched again from the \
-                 others, run verify again in a moment",
+                 others, run verify again in a moment; if they stay, `gossamer status` says why",
                 report.nodes.len()
             ),
         ));

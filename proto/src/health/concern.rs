@@ -130,6 +130,7 @@ pub(super) fn of_service(description: &Description, obstacles: Vec<Concern>) -> 
     let state = ClusterState::of(description, best);
     let mut concerns: Vec<Concern> = description.leaders_beside.iter().map(second_cluster).collect();
     concerns.extend(obstacles);
+    concerns.extend(spread::unreadable(&state));
     concerns.extend(silent(description, &state));
     concerns.extend(storage::all(&state));
     concerns.extend(spread::all(&state));

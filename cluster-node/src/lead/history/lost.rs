@@ -105,6 +105,16 @@ async fn lacking_everywhere(lead: &Lead, lacking: &[Hash]) -> Result<BTreeSet<Ha
     let silent = lead.raft.silent(RPC);
     others.extend(lead.nearest_nodes().into_iter().filter(|node| !silent.contains(node)));
     others.remove(&lead.raft.id());
+    // A folder that has come back under a new id answers for its former ones.
+    let census = lead.spread.census();
+    for former in census
+        .reports
+        .values()
+        .flat_map(|report| &report.replaces)
+        .filter(|former| census.is_silent(former.node_id))
+    {
+        others.remove(&former.node_id);
+    }
     let mut lost = BTreeSet::new();
     for asked in lacking.chunks(HAVE_HASHES) {
         let answers = join_all(others.iter().map(|node| lead.peers.lacking(*node, asked))).await;

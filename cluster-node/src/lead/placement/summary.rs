@@ -52,6 +52,7 @@ impl Summaries {
                 .filter(|(_, bytes)| *bytes < used_bytes)
                 .map(|(node, _)| *node)
                 .collect(),
+            unheard_shards: placement.shards_without(|node| census.reports.contains_key(&node)) as u32,
             rebuild_ms: self.rebuild_ms(census),
         })
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use gossamer_world::alerts::one_line;
 
 use super::{About, ClusterState, Concern};
+use crate::placement::SHARDS;
 use crate::size;
 use crate::v1::{Duty, ShareReport, SpreadReport};
 
@@ -14,6 +15,15 @@ pub(super) fn all(state: &ClusterState<'_>) -> Vec<Concern> {
     let of_cluster = [too_few(spread), filling(spread), zone_with_majority(state)];
     let of_nodes = state.live.iter().map(|report| duty(report.id, report.share.as_ref()?, spread, state));
     of_cluster.into_iter().chain(of_nodes).flatten().collect()
+}
+
+/// More machines are silent than there are copies to spare.
+pub(super) fn unreadable(state: &ClusterState<'_>) -> Option<Concern> {
+    let shards = state.best.spread.as_ref()?.unheard_shards;
+    (shards > 0 && !state.silent.is_empty()).then(|| {
+        let next = format!("{shards} of their {SHARDS} shards are only on silent machines: start those, or `gossamer node remove` them, and then `gossamer verify` names what is lost");
+        Concern::problem(About::Chunks, "large files may be unreadable", next)
+    })
 }
 
 fn too_few(SpreadReport { copies, assignees, .. }: &SpreadReport) -> Option<Concern> {

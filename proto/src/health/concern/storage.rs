@@ -10,7 +10,7 @@ use crate::disk::{
 use crate::limits::RESERVE_BYTES;
 use crate::size;
 use crate::typed::for_shell;
-use crate::v1::{DiskCause, DiskReport, DiskUse, NodeReport};
+use crate::v1::{DiskCause, DiskReport, DiskUse, NodeReport, ShareReport};
 
 /// Healing that has fetched nothing for this long is stuck: repair retries at least every ten seconds.
 const HEALING_STUCK_MS: u64 = 60_000;
@@ -145,12 +145,25 @@ fn chunks(state: &ClusterState<'_>) -> Option<Concern> {
                 state.names.nodes(&full().collect::<Vec<_>>())
             )
         }
+        _ if let Some(advice) = beyond_share(&missing, state) => advice,
         (1, _) if state.silent.is_empty() => "there is no other node to fetch from".to_owned(),
         (1, _) => "no other node is there to fetch from: start the silent ones".to_owned(),
         (_, 1) => format!("{} fetches from the others", state.names.nodes(&ids)),
         _ => format!("{} fetch from the others", state.names.nodes(&ids)),
     };
     Some(Concern::problem(About::Chunks, what, next))
+}
+
+/// What to do if some of these nodes were assigned more than their space.
+fn beyond_share(reports: &[&&NodeReport], state: &ClusterState<'_>) -> Option<String> {
+    let is_overfull = |share: &ShareReport| share.is_spread && share.assigned_bytes > share.space_bytes;
+    let ids: Vec<u64> = reports
+        .iter()
+        .filter(|report| report.share.as_ref().is_some_and(is_overfull))
+        .map(|report| report.id)
+        .collect();
+    let advice = "add a disk or a machine, raise `--space`, or remove files and `gossamer purge`";
+    (!ids.is_empty()).then(|| format!("the space of {} is used up: {advice}", state.names.nodes(&ids)))
 }
 
 /// Nodes that lack chunks and do not get any.
@@ -163,6 +176,7 @@ fn stuck(state: &ClusterState<'_>) -> Option<Concern> {
     let full: Vec<u64> = stuck.iter().filter(|report| is_full(report)).map(|report| report.id).collect();
     let why = match (full.is_empty(), state.silent.is_empty(), state.has_leader) {
         (false, ..) => format!("no room on the disk of {}: make some there", state.names.nodes(&full)),
+        _ if let Some(advice) = beyond_share(&stuck, state) => advice,
         (_, false, _) => "no node that is there has it: start the silent ones".to_owned(),
         (_, true, true) => {
             "no node has it: `gossamer verify` names the files, to be stored again or given up".to_owned()
