@@ -238,7 +238,7 @@ fn interrupted(command: &Command) -> &'static str {
         Command::Bench(_) => "interrupted; `gossamer rm -r bench/` removes what was stored",
         Command::Rm(_) => "interrupted; the files may still be removed, see `gossamer ls`",
         Command::Recover(_) => "interrupted; the cluster may still be recovered, see `gossamer status`",
-        Command::Node(node) if matches!(node.action, Some(args::NodeAction::Drain(_))) => {
+        Command::Node(Node { action: Some(NodeAction::Drain(_)), .. }) => {
             "interrupted; the cluster goes on with it, see `gossamer nodes`"
         }
         Command::Node(_) => "interrupted; the node may still be removed, see `gossamer nodes`",

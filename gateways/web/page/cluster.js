@@ -71,22 +71,23 @@ export function show(main) {
   };
 }
 
-function sums({ files, machines }) {
+function sums({ files, machines, space }) {
   const free = machines.filter((machine) => machine.alive && machine.disk).map((machine) => machine.disk.free);
   return [
     files && [number(files.count), files.count === 1 ? 'file' : 'files'],
-    files && [bytes(files.bytes), 'stored on each machine'],
-    free.length && [bytes(Math.min(...free)), 'free'],
+    space ? [bytes(space.used), 'in large files'] : files && [bytes(files.bytes), 'stored on each machine'],
+    free.length && [bytes(space ? Math.max(space.size - space.used, 0) : Math.min(...free)), 'free'],
   ].filter(Boolean);
 }
 
 function fillTable(rows, machines) {
   const cells = machines.map((machine) => {
     const used = fullness(machine);
+    const free = machine.space ? machine.space.size - machine.space.used : machine.disk?.free;
     const work = rate(machine.id);
     return [
       machine.label, role(machine), condition(machine),
-      used === null ? '' : `${Math.round(used * 100)} % full, ${bytes(machine.disk.free)} free${diskCount(machine.disk)}`,
+      used === null ? '' : `${Math.round(used * 100)} % full, ${bytes(free)} free${diskCount(machine.disk)}`,
       work && machine.alive ? `${number(work.requests)}/s, ${bytes(work.bytes)}/s` : '',
       machine.clients === null || machine.clients === undefined ? '' : counted(machine.clients, 'client'),
     ];

@@ -25,11 +25,13 @@ export function role(machine) {
 /** A machine's state in a few words, for the drawing and for the table. */
 export function condition(machine) {
   if (!machine.alive) return machine.age_ms ? `silent for ${span(machine.age_ms / 1000)}` : 'silent';
+  if (machine.missing_chunks > 0) return `chunks missing: ${number(machine.missing_chunks)}`;
   return machine.lag > 0 ? `${number(machine.lag)} behind` : 'up to date';
 }
 
-/** The used part of a disk, 0 to 1, or null. */
-export function fullness({ disk }) {
+/** The used part of a machine's space, 0 to 1, or null. */
+export function fullness({ disk, space }) {
+  if (disk && space) return space.used / space.size;
   return disk?.size ? 1 - disk.free / disk.size : null;
 }
 

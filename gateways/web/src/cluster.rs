@@ -37,6 +37,8 @@ struct ClusterResponse<'a> {
     urls: Vec<String>,
     relays: Vec<Relay<'a>>,
     files: Files,
+    /// The space for large files, each counted once; null unless the setting `copies` is a number.
+    space: Option<Space>,
     can_lose: usize,
     /// Whether this connection may carry uploads: nobody else can read it, or `--plain` says that this does not matter.
     takes_uploads: bool,
@@ -48,6 +50,12 @@ struct ClusterResponse<'a> {
 struct Files {
     count: u64,
     bytes: u64,
+}
+
+#[derive(Serialize)]
+struct Space {
+    used: u64,
+    size: u64,
 }
 
 /// One machine. Unknown values are null.
@@ -63,7 +71,10 @@ struct Machine<'a> {
     age_ms: Option<u64>,
     parent: Option<u64>,
     lag: Option<u64>,
+    missing_chunks: Option<u64>,
     disk: Option<Disk>,
+    /// Its part of the space for large files.
+    space: Option<Space>,
     load: Option<LoadCounters>,
     clients: Option<u64>,
     mqtt: Option<&'a str>,
@@ -131,6 +142,10 @@ impl Page {
             urls: cluster_urls(&description),
             relays: gossamer_proto::relays::all(&description.nodes).into_iter().map(relay).collect(),
             files: Files { count: best.map_or(0, |report| report.files), bytes: stored.unwrap_or_default() },
+            space: best
+                .and_then(|best| best.spread.as_ref())
+                .filter(|spread| spread.copies > 0)
+                .map(|spread| Space { used: spread.used_bytes, size: spread.capacity_bytes }),
             takes_uploads: self.check_private(peer).is_ok(),
             public_url: self.public_url().map(|url| url.to_string()),
         }))
@@ -219,6 +234,13 @@ fn machine<'a>(
             size,
             count: report.chunk_disks.len().saturating_sub(1),
             out: report.chunk_disks.iter().filter(|disk| is_out(disk)).count(),
+        }),
+        missing_chunks: Some(report.missing_chunks),
+        space: report.share.as_ref().filter(|share| share.is_spread && share.space_bytes > 0).map(|share| {
+            Space {
+                used: share.space_bytes.min(share.assigned_bytes + share.surplus_bytes),
+                size: share.space_bytes,
+            }
         }),
         load: Some(LoadCounters {
             reads: report.reads_served,

@@ -3,7 +3,7 @@
 use gossamer_world::alerts::Alert;
 
 use super::*;
-use crate::v1::{ClosedPort, NodeReport, NodeState};
+use crate::v1::{ClosedPort, NodeReport, NodeState, ShareReport, SpreadReport};
 
 /// Three voters that are well. Node 1 leads.
 fn cluster() -> Description {
@@ -125,4 +125,21 @@ fn members() {
     lab.nodes[2].age_ms = 5000;
     says(&lab, "degraded: node 3 (pc3) does not respond");
     says(&Description { leaders_beside: vec![NodeReport::default()], ..cluster() }, "degraded: two clusters");
+}
+
+/// With `copies N`, a machine that is full has lost nothing, but silent ones may have the only copies.
+#[test]
+fn spread_content() {
+    let mut lab = cluster();
+    let full = node(&mut lab, 2);
+    (full.missing_chunks, full.healing_idle_ms) = (2, 100_000);
+    full.share =
+        Some(ShareReport { is_spread: true, assigned_bytes: 26, space_bytes: 24, ..ShareReport::default() });
+    says(&lab, "degraded: 2 chunks have too few copies: the space of node 2 (pc2) is used up");
+    assert!(Health::of(&lab).concerns.iter().all(|concern| !concern.next.contains("no node has it")));
+
+    lab.nodes[2].connected = false;
+    node(&mut lab, 1).spread =
+        Some(SpreadReport { copies: 2, can_seal: true, unheard_shards: 9, ..SpreadReport::default() });
+    says(&lab, "degraded: large files may be unreadable: 9 of their 1024 shards");
 }
