@@ -170,6 +170,11 @@ impl Cluster {
         Host(self.plan.nodes + self.plan.spare + 3)
     }
 
+    /// Whether the setting `copies` is a number.
+    pub fn is_spread(&self) -> bool {
+        self.plan.spread.copies.is_some()
+    }
+
     /// Which programs run on which machines.
     pub fn layout(&self) -> Layout {
         self.plan.layout

@@ -26,8 +26,21 @@ impl Injector<'_> {
         Ok(Some(Undo::Remove(host, id)))
     }
 
+    fn drain(&self, host: Host, id: u64) -> anyhow::Result<()> {
+        let admin = self.admin.clone();
+        self.runtime
+            .run(async move { admin.drain_node(id).await })
+            .with_context(|| format!("node {id} is to be drained"))?;
+        self.watch.until("a drained node", MEMBERSHIP_TIMEOUT, |seen| {
+            seen.report(host)?.share.as_ref()?.is_drained.then_some(())
+        })
+    }
+
     /// Removes a node for good and empties its machine.
     pub(super) fn remove(&mut self, host: Host, id: u64) -> anyhow::Result<()> {
+        if self.cluster.is_spread() {
+            self.drain(host, id)?;
+        }
         let admin = self.admin.clone();
         let removed = self.runtime.run(async move { admin.expel_node(id, true).await });
         match removed.with_context(|| format!("node {id} is to be removed"))? {
