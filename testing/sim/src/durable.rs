@@ -68,13 +68,14 @@ impl DurabilityChecker {
         for voters in ledger.voters() {
             let gone = if lost { voters.iter().filter(|host| host.is_none()).count() } else { 0 };
             let mut holders = Vec::new();
+            let is_majority = |holders: &[&String]| (holders.len() + gone) * 2 > voters.len();
             for host in voters.iter().flatten() {
                 if damaged.contains(host) || any_disk(&disks, host, |disk| reaches(disk, index))? {
                     holders.push(host);
                 }
             }
             ensure!(
-                (holders.len() + gone) * 2 > voters.len(),
+                is_majority(&holders),
                 "entry {index} was acknowledged, and of {voters:?} only {holders:?} have it on disk"
             );
             if chunks.is_empty() {
@@ -82,12 +83,14 @@ impl DurabilityChecker {
             }
             let mut holders = Vec::new();
             for host in voters.iter().flatten() {
-                if any_disk(&disks, host, |disk| Ok(absent(disk, &chunks)?.is_empty()))? {
+                if !is_majority(&holders)
+                    && any_disk(&disks, host, |disk| Ok(absent(disk, &chunks)?.is_empty()))?
+                {
                     holders.push(host);
                 }
             }
             ensure!(
-                (holders.len() + gone) * 2 > voters.len(),
+                is_majority(&holders),
                 "the file of entry {index} was acknowledged, and of {voters:?} only {holders:?} have its chunks on disk"
             );
             counter.happened("chunks checked on a majority of disks");

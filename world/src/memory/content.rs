@@ -5,8 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Range;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, LazyLock};
 
 use rustix::io::Errno;
 
@@ -100,7 +100,11 @@ impl Content {
         }
         self.unreadable.retain(|sector| !whole.contains(sector));
         for (number, within, part) in pieces(offset, from.len() as u64) {
-            self.change(number, sectors(&within))[within].copy_from_slice(&from[part]);
+            let (page, part) = (self.change(number, sectors(&within)), &from[part]);
+            // A start writes whole extents onto themselves.
+            if page[within.clone()] != *part {
+                Arc::make_mut(page)[within].copy_from_slice(part);
+            }
         }
         self.resize(self.length.max(end));
         Ok(())
@@ -113,7 +117,7 @@ impl Content {
             for number in cut {
                 let gone =
                     length.saturating_sub(number * PAGE_BYTES).min(PAGE_BYTES) as usize..PAGE_BYTES as usize;
-                self.change(number, sectors(&gone))[gone.clone()].fill(0);
+                Arc::make_mut(self.change(number, sectors(&gone)))[gone.clone()].fill(0);
                 if gone.start == 0 {
                     self.pages.remove(&number);
                 }
@@ -183,7 +187,7 @@ impl Content {
     }
 
     /// Returns a page in order to write `sectors` of it. Remembers what those held at the last sync.
-    fn change(&mut self, number: u64, sectors: u8) -> &mut [u8; PAGE_BYTES as usize] {
+    fn change(&mut self, number: u64, sectors: u8) -> &mut Page {
         let before = self.before.entry(number).or_default();
         let clean = sectors & !before.sectors;
         // For sectors whose sync failed, this keeps what they held before that sync.
@@ -197,7 +201,7 @@ impl Content {
             }
         }
         before.keep(clean & !left, self.pages.get(&number));
-        Arc::make_mut(self.pages.entry(number).or_insert_with(zeros))
+        self.pages.entry(number).or_insert_with(zeros)
     }
 
     fn resize(&mut self, length: u64) {
@@ -216,6 +220,10 @@ impl Drop for Content {
 impl OldSectors {
     /// Adds sectors that are not recorded yet, with their content in the page `from`.
     fn keep(&mut self, sectors: u8, from: Option<&Page>) {
+        if self.sectors == 0 {
+            *self = OldSectors { sectors, page: from.cloned() };
+            return;
+        }
         self.sectors |= sectors;
         if sectors == 0 || (self.page.is_none() && from.is_none()) {
             return;
@@ -226,7 +234,8 @@ impl OldSectors {
 }
 
 fn zeros() -> Page {
-    Arc::new([0; PAGE_BYTES as usize])
+    static ZEROS: LazyLock<Page> = LazyLock::new(|| Arc::new([0; PAGE_BYTES as usize]));
+    ZEROS.clone()
 }
 
 fn copy(into: &mut Page, from: Option<&Page>, sector: usize) {
