@@ -6,26 +6,35 @@ use std::time::Duration;
 use gossamer_proto::limits::LIST_PAGE;
 use tokio::task::JoinHandle;
 
+use crate::list::ListedName;
 use crate::{AskError, Client, Info, ListError};
 
 /// A page, and whether there are more.
-type Page = Result<(Vec<Info>, bool), ListError>;
+type Page = Result<(Vec<ListedName>, bool), ListError>;
 
 /// A sequence of names. While one page is read, the next is being fetched.
 pub struct Listing {
     client: Client,
     prefix: String,
-    page: VecDeque<Info>,
+    page: VecDeque<ListedName>,
     next: Option<JoinHandle<Page>>,
     /// The next page begins after this name.
     after: String,
+    was_symlink: bool,
 }
 
 impl Listing {
     /// Lists the names that begin with `prefix`, from the first on. Must be called within a tokio runtime.
     pub fn new(client: &Client, prefix: &str) -> Self {
         let (client, prefix) = (client.clone(), prefix.to_owned());
-        let mut listing = Listing { client, prefix, page: VecDeque::new(), next: None, after: String::new() };
+        let mut listing = Listing {
+            client,
+            prefix,
+            page: VecDeque::new(),
+            next: None,
+            after: String::new(),
+            was_symlink: false,
+        };
         listing.ask("");
         listing
     }
@@ -42,12 +51,19 @@ impl Listing {
                 Err(_) => return Err(self.ended()),
             };
             if let Some(last) = files.last().filter(|_| more) {
-                let after = last.name.clone();
+                let after = last.info.name.clone();
                 self.ask(&after);
             }
             self.page = files.into();
         }
-        Ok(self.page.pop_front())
+        let next = self.page.pop_front();
+        self.was_symlink = next.as_ref().is_some_and(|next| next.is_symlink);
+        Ok(next.map(|next| next.info))
+    }
+
+    /// Whether the name that was last returned is a symbolic link.
+    pub(crate) fn was_symlink(&self) -> bool {
+        self.was_symlink
     }
 
     /// Up to `limit` of the next names, so that they can be processed side by side; empty after the last. If the call is cancelled, the
@@ -70,7 +86,7 @@ impl Listing {
     /// Skips all names up to and including `after`, without fetching them: the content of a folder, or what an earlier listing
     /// has returned. Never goes back.
     pub fn skip(&mut self, after: &str) {
-        while self.page.front().is_some_and(|info| info.name.as_str() <= after) {
+        while self.page.front().is_some_and(|next| next.info.name.as_str() <= after) {
             self.page.pop_front();
         }
         if self.page.is_empty() && self.next.is_some() && after > self.after.as_str() {
@@ -84,7 +100,7 @@ impl Listing {
         }
         self.after = after.to_owned();
         let (client, prefix, after) = (self.client.clone(), self.prefix.clone(), self.after.clone());
-        self.next = Some(tokio::spawn(async move { client.list(&prefix, &after, LIST_PAGE).await }));
+        self.next = Some(tokio::spawn(async move { client.list_names(&prefix, &after, LIST_PAGE).await }));
     }
 
     /// The error if the tokio runtime that was fetching the next page has shut down. The caller may run on a different runtime.

@@ -1,9 +1,12 @@
 //! `gossamer ls [PREFIX]`: lists the buckets, one folder, or with -r everything, page by page so that memory stays
 //! bounded.
 
+use std::io::{IsTerminal, stdout};
+
 use gossamer_client::folders::{Entries, Entry, Leaves};
 use gossamer_client::json::NameKind;
 use gossamer_client::{Client, Info};
+use serde::Serialize;
 
 use super::history::{self, view};
 use super::{File, client, prefix};
@@ -38,6 +41,7 @@ async fn everything(client: &Client, prefix: &str, lines: &mut Lines) -> Result<
         found = true;
         match info.is_folder() {
             true => lines.folder(&info.name, &size::modified_short(info.modified()))?,
+            false if leaves.was_symlink() => lines.symlink(info)?,
             false => lines.file(&info)?,
         }
         if leaves.is_page_done() {
@@ -51,6 +55,7 @@ async fn one_level(client: &Client, prefix: &str, lines: &mut Lines) -> Result<b
     let mut entries = Entries::new(client, prefix);
     while let Some(entry) = entries.next().await? {
         match entry {
+            Entry::File(info) if entries.was_symlink() => lines.symlink(info)?,
             Entry::File(info) => lines.file(&info)?,
             Entry::Folder(name, modified) => {
                 lines.folder(&name, &modified.map_or_else(String::new, size::modified_short))?
@@ -61,6 +66,13 @@ async fn one_level(client: &Client, prefix: &str, lines: &mut Lines) -> Result<b
         }
     }
     Ok(entries.found())
+}
+
+#[derive(Serialize)]
+struct SymlinkJson<'a> {
+    #[serde(flatten)]
+    file: File<'a>,
+    symlink: bool,
 }
 
 /// Prints size, time and name in columns.
@@ -77,6 +89,17 @@ impl Lines {
         }
         let (size, time) = (size::of(info.size, self.bytes), size::modified_short(info.modified()));
         self.columns(&size, &time, &info.name)
+    }
+
+    /// Marks a link as `ls -F` does, but not in a pipe, whose reader expects names as they are.
+    fn symlink(&mut self, mut info: Info) -> Result<(), Failure> {
+        if self.json {
+            return self.out.json(&SymlinkJson { file: File::from(&info), symlink: true });
+        }
+        if stdout().is_terminal() {
+            info.name.push('@');
+        }
+        self.file(&info)
     }
 
     /// Prints a folder. A bucket has a name only, but no time.

@@ -60,6 +60,11 @@ impl Entries {
         self.found
     }
 
+    /// Whether the file that was just returned is a symbolic link, which a mount has made. Its content is the target.
+    pub fn was_symlink(&self) -> bool {
+        self.listing.was_symlink()
+    }
+
     /// Whether the current page is used up, so that the next entry may have to be fetched.
     pub fn is_page_done(&self) -> bool {
         self.listing.is_page_done()

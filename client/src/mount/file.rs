@@ -13,8 +13,10 @@ use super::tree::Tree;
 use super::{MountError, lock};
 use crate::{Attributes, Info, Modified};
 
+/// The type of a symbolic link in a mode.
+const SYMLINK: u32 = 0o120_000;
 /// The types of FIFOs, symbolic links and sockets. A file with any other type is shown as a regular one.
-const SPECIAL_TYPES: [u32; 3] = [0o010_000, 0o120_000, 0o140_000];
+const SPECIAL_TYPES: [u32; 3] = [0o010_000, SYMLINK, 0o140_000];
 
 /// Extended attributes by their names.
 pub type Xattrs = BTreeMap<String, Bytes>;
@@ -67,6 +69,10 @@ struct Version {
     is_presumed: bool,
     /// Each write passes it on to the next version.
     tree: Mutex<Option<Tree>>,
+}
+
+pub(crate) fn is_symlink(listed: &v1::Listed) -> bool {
+    listed.posix.is_some_and(|posix| posix.mode & TYPE_BITS == SYMLINK)
 }
 
 impl Metadata {
@@ -165,6 +171,11 @@ impl File {
             is_presumed: false,
             tree: Mutex::default(),
         })))
+    }
+
+    /// A folder without a record. A [write](super::Session::write) gives it one, even if it has no files and no parent.
+    pub fn implied_folder(name: &str) -> Result<Self, MountError> {
+        File::new(name, v1::FileRecord::default())
     }
 
     /// Its name, size, version and metadata.

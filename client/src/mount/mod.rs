@@ -34,6 +34,7 @@ mod write;
 
 pub use edit::Edit;
 pub use error::MountError;
+pub(crate) use file::is_symlink;
 pub use file::{Entry, File, Inode, Metadata, Xattrs};
 pub use gossamer_proto::mount::XATTR_BYTES;
 pub use names::Replace;

@@ -205,7 +205,7 @@ impl Volume {
 
     async fn lookup_past(&self, name: &str) -> Result<Option<File>, MountError> {
         let (folder, retained) = (format!("{name}/"), self.snapshot.as_deref().unwrap_or_default());
-        let bare = || File::new(&folder, v1::FileRecord::default());
+        let bare = || File::implied_folder(&folder);
         if name.is_empty() || !folder.starts_with(retained) {
             return retained.starts_with(&folder).then(bare).transpose();
         }
