@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 
 use clap::Parser;
+use gossamer_mount::fstab::{self, Unknown};
 
 use crate::show::tell;
 
@@ -15,8 +16,6 @@ const NAME: &str = "mount.gossamer";
 /// The exit codes of mount(8).
 const MISUSED: u8 = 1;
 const NOT_MOUNTED: u8 = 32;
-/// Options that are meant for mount(8) or systemd, or that change nothing here. A mount is always `nosuid` and `nodev`.
-const IGNORED_OPTIONS: &str = "defaults rw auto noauto _netdev nofail user users nouser exec nosuid nodev async noatime nodiratime relatime comment";
 
 /// Mounts a folder of Gossamer for mount(8)
 #[derive(Parser)]
@@ -25,7 +24,7 @@ struct Arguments {
     folder: PathBuf,
     dir: PathBuf,
     /// ro, noexec, allow_other, exclusive, insecure, token-file=FILE, queue=ADDR, owner=USER[:GROUP], timeout=TIME
-    #[arg(short, value_delimiter = ',')]
+    #[arg(short)]
     options: Vec<String>,
     /// Ignore unknown options
     #[arg(short)]
@@ -46,7 +45,9 @@ pub(crate) fn is_called() -> bool {
 pub(crate) fn main() -> ExitCode {
     let (arguments, here) = (Arguments::parse(), env::current_dir().unwrap_or_default());
     let (code, why) = match arguments.flags(&here) {
-        Err(option) => (MISUSED, format!("unknown option {option:?}; `{NAME} --help` lists them")),
+        Err(option) => {
+            (MISUSED, format!("unknown or malformed option {option:?}; `{NAME} --help` lists them"))
+        }
         Ok(_) if arguments.fake => return ExitCode::SUCCESS,
         Ok(flags) => match start(arguments.folder(&here), &here.join(&arguments.dir), &flags) {
             Ok(()) => return ExitCode::SUCCESS,
@@ -69,24 +70,9 @@ impl Arguments {
 
     /// The options as flags of `gossamer mount`, or the first unknown one.
     fn flags(&self, here: &Path) -> Result<Vec<String>, &str> {
-        let is_ignored = |name: &str| {
-            self.sloppy
-                || name.to_lowercase().starts_with("x-")
-                || IGNORED_OPTIONS.split(' ').any(|known| known == name)
-        };
-        let mut flags = Vec::new();
-        for option in &self.options {
-            flags.push(match option.split_once('=').unwrap_or((option, "")) {
-                ("ro", "") => "--read-only".to_owned(),
-                ("noexec", "") => "--no-exec".to_owned(),
-                ("allow_other", "") => "--allow-other".to_owned(),
-                ("token-file", file) => format!("--token-file={}", here.join(file).display()),
-                ("exclusive" | "insecure" | "queue" | "owner" | "timeout", _) => format!("--{option}"),
-                (name, _) if is_ignored(name) => continue,
-                (name, _) => return Err(name),
-            });
-        }
-        Ok(flags)
+        let unknown = if self.sloppy { Unknown::Ignored } else { Unknown::Refused };
+        let lists = self.options.iter().map(|list| fstab::flags(list, here, unknown));
+        Ok(lists.collect::<Result<Vec<_>, _>>()?.concat())
     }
 }
 
@@ -121,6 +107,8 @@ mod tests {
             (Path::new("/"), |folder, options| Arguments::parse_from([NAME, folder, "/mnt", "-o", options]));
         let usual = line("/media", "ro,_netdev,x-systemd.after=a,token-file=/etc/a=b,queue=h:1");
         assert_eq!(usual.flags(root).unwrap(), ["--read-only", "--token-file=/etc/a=b", "--queue=h:1"]);
+        assert_eq!(line("abc/", r#"comment="a,insecure,b",,ro"#).flags(root).unwrap(), ["--read-only"]);
+        assert_eq!(line("abc/", r#"comment="a,ro"#).flags(root), Err("comment"));
         assert_eq!(usual.folder(root), Path::new("media"));
         assert_eq!(line("/", "rw").folder(root), root);
         assert_eq!(line("abc/", "rw,token=secret").flags(root), Err("token"));

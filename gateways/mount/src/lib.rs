@@ -1,7 +1,7 @@
 //! The store as a file system: a client of the cluster that answers the kernel's FUSE requests (ADR 75).
 //!
 //! # Layout
-//! - [`Mount`], [`Config`], [`MountPoint`]: start and stop
+//! - [`Mount`], [`Config`], [`MountPoint`]: start and stop; [`fstab`]: options as mount(8) passes them
 //! - `kernel`: requests, signals and the kernel's caches; only this knows FUSE
 //! - `names`: finds, lists and changes names, and keeps what is known of them
 //! - `content`: opens, reads, writes and commits files
@@ -18,6 +18,7 @@
 mod config;
 mod content;
 mod error;
+pub mod fstab;
 mod kernel;
 mod locks;
 mod names;

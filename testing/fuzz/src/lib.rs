@@ -10,7 +10,7 @@
 //! - [`body`], [`document`], [`header`], [`policy`]: requests of S3 clients and browsers
 //! - [`exclude_list`]: files of `--exclude-from`; [`time`]: what follows `--at`
 //! - [`backup`]: the files of a backup, its key, and the address and credentials of its target
-//! - [`env_file`]: files that set variables
+//! - [`env_file`]: files that set variables; [`mount_options`]: options of a mount in fstab
 //! - [`fstab`]: what a machine reports about its mounts; [`certificate`]: files with certificates and keys
 //! - [`neighbour`]: ARP and neighbour discovery
 //! - `libfuzzer/`: one program for each target, which only cargo-fuzz builds; the script `run` runs them
@@ -45,6 +45,7 @@ pub mod header;
 pub mod journal;
 pub mod log;
 pub mod message;
+pub mod mount_options;
 pub mod mqtt;
 pub mod name;
 pub mod neighbour;
@@ -66,7 +67,7 @@ pub mod token;
 pub type FuzzTarget = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [FuzzTarget; 33] = [
+pub const TARGETS: [FuzzTarget; 34] = [
     ("address", address::run),
     ("apply", apply::run),
     ("backup", backup::run),
@@ -100,6 +101,7 @@ pub const TARGETS: [FuzzTarget; 33] = [
     ("time", time::run),
     ("token", token::run),
     ("patch", patch::run),
+    ("mount_options", mount_options::run),
 ];
 
 /// Runs a future to completion.
