@@ -74,7 +74,7 @@ pub(crate) struct Node {
     /// The content that the kernel was last given.
     pub(crate) content: Option<Hash>,
     pub(crate) has_old_pages: bool,
-    /// When another client was seen to rename it.
+    /// When another client was seen to rename it. For a folder: to move out the last name that has left it.
     pub(crate) moved: Option<Instant>,
     /// When a name in this folder last came or went. That is not stored.
     pub(crate) touched: Option<Modified>,
@@ -108,6 +108,11 @@ impl Node {
         let may_differ = self.entry.version == 0 || path::of(&self.entry.name) != self.path;
         self.entry.is_folder() == entry.is_folder()
             && (self.entry.metadata.inode == entry.metadata.inode || (entry.is_folder() && may_differ))
+    }
+
+    /// Whether this is a folder that the store loses with its last file, although nobody has removed or renamed it.
+    pub(crate) fn is_implied(&self) -> bool {
+        self.entry.is_folder() && self.entry.version == 0 && self.moved.is_none()
     }
 
     /// Notes a version of a node that needs no content.

@@ -11,7 +11,7 @@ use tokio::sync::OwnedRwLockReadGuard;
 use super::find::{Detail, Freshness};
 use super::{path, snapshots};
 use crate::Owner;
-use crate::content::attributes::Attributes;
+use crate::content::attributes::{Attributes, Update};
 use crate::content::open::{HandleId, Purpose};
 use crate::node::{NodeId, Place, now};
 use crate::state::{FileSystem, State, Turn};
@@ -27,6 +27,7 @@ pub(crate) struct Name {
 }
 
 /// Something that is to be made.
+#[derive(Clone)]
 pub(crate) struct New {
     pub(crate) kind: FileType,
     pub(crate) permissions: u32,
@@ -37,7 +38,8 @@ pub(crate) struct New {
 
 impl FileSystem {
     pub(crate) async fn make(self: &Arc<Self>, name: Name, new: New) -> Result<Attributes> {
-        let (file, _paths) = self.store_new(name, new).await?;
+        let (file, _paths) =
+            self.in_folder(name.parent, || self.store_new(name.clone(), new.clone())).await?;
         let id = self.identify(file.entry()).await?;
         let mut state = self.state();
         state.enter(id, file.entry(), Place::Stored);
@@ -54,7 +56,8 @@ impl FileSystem {
         let id = if self.is_exclusive() {
             self.create_delayed(&name, &new).await?
         } else {
-            let (file, _paths) = self.store_new(name, new).await?;
+            let (file, _paths) =
+                self.in_folder(name.parent, || self.store_new(name.clone(), new.clone())).await?;
             let (id, mut state) = (NodeId::of(file.entry()), self.state());
             state.enter(id, file.entry(), Place::Stored);
             state.adopt(id, &file);
@@ -82,6 +85,20 @@ impl FileSystem {
         state.delayed.insert(id);
         state.touch(name.parent);
         Ok(id)
+    }
+
+    /// Adds a name to a folder. If that has gone with its last file, it gets a record first.
+    async fn in_folder<T, F>(self: &Arc<Self>, folder: NodeId, add: impl Fn() -> F) -> Result<T>
+    where
+        F: Future<Output = Result<T>>,
+    {
+        match add().await {
+            Err(Errno::NOENT) if self.with_node(folder, |node| node.is_implied())? => {}
+            added => return added,
+        }
+        self.pull().await?;
+        self.update(folder, Update::default()).await?;
+        add().await
     }
 
     /// The guard keeps its path valid until it has a node.
@@ -142,7 +159,10 @@ impl FileSystem {
     pub(crate) async fn rename(self: &Arc<Self>, from: Name, to: Name, replace: Replace) -> Result<()> {
         let evictions = self.admit_name(&from).and_then(|_| self.admit_name(&to))?;
         self.settle().await?;
-        self.detach(async move |fs| fs.move_node(evictions, &from, &to, replace).await).result().await
+        let moving = self.detach(async move |fs| {
+            fs.in_folder(to.parent, || fs.move_node(evictions, &from, &to, replace)).await
+        });
+        moving.result().await
     }
 
     async fn move_node(

@@ -162,6 +162,10 @@ impl FileSystem {
                 _ => return Ok(file),
             }
             let found = self.find(&path, freshness, detail).await?;
+            if found.is_none() && id != NodeId::ROOT && self.with_node(id, |node| node.is_implied())? {
+                // It stays as an empty folder for the programs that are in it.
+                return File::implied_folder(&path::folder(&path)).map(Some).map_err(errno);
+            }
             if let Some(known) = found.filter(|known| self.state().update(id, known)) {
                 return Ok(known.file);
             }

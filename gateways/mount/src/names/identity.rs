@@ -1,6 +1,6 @@
 //! Ties paths to nodes, while this mount and other clients rename and replace files.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use gossamer_client::mount::{Change, Entry, Feed, File};
 use rustix::io::Result;
@@ -121,6 +121,18 @@ impl State {
         }
     }
 
+    /// Notes in a folder and those above it whether a name was moved out or removed. The feed has no other sign that a folder without a
+    /// record was renamed.
+    fn note_departure(&mut self, mut folder: &str, moved: Option<Instant>) {
+        while !path::is_top(folder) {
+            let node = self.by_path.get(folder).and_then(|id| self.nodes.get_mut(id));
+            if let Some(node) = node.filter(|node| node.entry.is_folder()) {
+                node.moved = moved;
+            }
+            folder = path::split(folder).0;
+        }
+    }
+
     /// Takes in the changes that a request has brought, which was sent at `asked`.
     pub(super) fn follow(&mut self, feed: Feed, asked: Instant) {
         if self.cache.cursor().is_some_and(|cursor| cursor.epoch != feed.cursor.epoch) {
@@ -129,11 +141,12 @@ impl State {
         }
         self.validated = self.validated.max(Some(asked));
         let changes = self.cache.advance(feed);
-        let mut written = HashMap::new();
+        let (mut written, mut parts) = (HashMap::new(), HashSet::new());
         for change in &changes {
             let name = match change {
                 Change::Written(entry) => {
                     written.insert(entry.metadata.inode, entry);
+                    parts.insert((entry.version, path::split(path::of(&entry.name)).1));
                     if let Some(node) = self.node_of(entry).and_then(|id| self.nodes.get_mut(&id)) {
                         node.note(entry);
                         continue;
@@ -141,6 +154,8 @@ impl State {
                     &entry.name
                 }
                 Change::Removed { name, index } => {
+                    let (folder, part) = path::split(path::of(name));
+                    self.note_departure(folder, parts.contains(&(*index, part)).then(Instant::now));
                     if let Some(&id) = self.by_path.get(name)
                         && let Ok(node) = self.node(id)
                         && let Some(to) =

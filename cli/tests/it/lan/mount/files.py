@@ -1,6 +1,7 @@
 """What programs do with files, on two mounts."""
 
 import errno
+import json
 import os
 import random
 import shutil
@@ -67,7 +68,23 @@ def attributes_move_with_a_folder() -> None:
     seen = link.stat()
     assert (seen.st_ino, seen.st_mode, seen.st_uid, seen.st_gid, seen.st_mtime_ns) == (inode, 0o100640, 5, 6, -123), seen
     assert (link.read_bytes(), os.getxattr(link, "user.tag")) == (b"12", b"red")
+    for words in ["ls", "try/e/implicit/"], ["ls", "-r", "try/e/"]:
+        assert [json.loads(line).get("symlink") for line in gossamer(*words, "--json").splitlines()] == [None, True]
     assert errno_of(os.rmdir, B / "e") == errno.ENOTEMPTY
+
+
+def a_working_directory_outlives_its_files() -> None:
+    def after(change: list[str], script: str) -> subprocess.CompletedProcess[bytes]:
+        gossamer("put", "-", "try/spool/in/job")
+        command = ["sh", "-ec", f'gossamer "$@" >&2; {script}', "sh", *change]
+        return subprocess.run(command, cwd=A / "spool/in", capture_output=True, check=False)
+
+    ran = after(["mv", "-r", "try/spool/", "try/renamed/"], "echo >new")
+    assert ran.returncode and "spool" not in os.listdir(B) and os.listdir(B / "renamed/in") == ["job"], ran
+    for add in "echo >new", "mkdir new", f"mv {A.absolute()}/renamed new":
+        ran = after(["rm", "try/spool/in/job"], f"ls; {add}; ls")
+        assert (ran.returncode, ran.stdout) == (0, b"new\n") and os.listdir(B / "spool/in") == ["new"], ran
+        shutil.rmtree(A / "spool")
 
 
 def a_large_file() -> None:
@@ -128,6 +145,7 @@ first, second = mount("try/", "a"), mount("try/", "b")
 nothing_is_stale()
 races()
 attributes_move_with_a_folder()
+a_working_directory_outlives_its_files()
 a_large_file()
 a_lost_write_is_reported()
 snapshots()
