@@ -26,6 +26,7 @@ mod cause;
 mod command;
 mod copier;
 mod epilogue;
+mod experimental;
 mod failure;
 mod failures;
 mod fstab;

@@ -54,7 +54,7 @@ impl Cluster {
             }
         };
         let program = match self.plan.spread.arbiter && host == Host(self.plan.nodes) {
-            true => [&program[..], &["--arbiter"]].concat(),
+            true => [&["env", "GOSSAMER_EXPERIMENTAL=1"], &program[..], &["--arbiter"]].concat(),
             false => program,
         };
         let common = ["--dir", &dir, "-v", "--reserve", &reserve];
