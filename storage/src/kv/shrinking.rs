@@ -108,7 +108,7 @@ impl ShrinkingSled {
             }));
         };
         let rows = self.scan(&copy.from, b"\xff", STEP_ROWS)?;
-        let next = rows.last().map(|(key, _)| after(key));
+        let next = rows.get(STEP_ROWS - 1).map(|(key, _)| after(key));
         if copy.pass == Pass::Copying {
             copy.tree.write(rows.into_iter().map(|(key, value)| (key, Some(value))).collect())?;
             copy.steps += 1;
