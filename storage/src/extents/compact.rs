@@ -218,6 +218,11 @@ impl Chunks {
                 self.gain(to);
             }
         }
+        batch.extend(
+            copies
+                .chunk_by(|one, next| one.disk.slot == next.disk.slot)
+                .map(|same| same[0].disk.watermark_row()),
+        );
         Ok(self.backend.write(batch)?)
     }
 }

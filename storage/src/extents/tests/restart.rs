@@ -90,3 +90,21 @@ fn an_empty_extent() {
     assert!(chunks.get_checked(&hash).unwrap().is_some());
     assert!(fixture.extents()[2].ends_with("000000000010.extent"));
 }
+
+/// Chunks that were moved and later freed do not return to the index, although their extent is still there.
+#[test]
+fn freed_chunks_stay_freed() {
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
+    chunks.replayed();
+    let hashes: Vec<Hash> = (0..12).map(|seed| put(&chunks, seed, 300)).collect();
+    fixture.reference(&chunks, 1, &hashes[..1], 0);
+    fixture.reference(&chunks, 2, &hashes[9..], 0);
+    let first = fixture.extents().remove(0);
+    (1..=2).for_each(|number| fixture.collect(&chunks, number));
+    assert!(!fixture.extents().contains(&first));
+    fixture.dereference(&chunks, 1, &hashes[..1], 0);
+    (3..=4).for_each(|number| fixture.collect(&chunks, number));
+    drop(chunks);
+    assert_eq!(fixture.open_after(true).pin(&hashes).unwrap(), hashes[..9]);
+}
