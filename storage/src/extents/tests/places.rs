@@ -175,7 +175,7 @@ fn rows_move_in_steps() {
     let index = Arc::new(SpyIndex { rows: fixture.backend.clone(), ..SpyIndex::default() });
     let chunks = fixture.try_open(index.clone(), config()).unwrap();
     assert!(chunks.compact_one().unwrap().is_some());
-    assert_eq!(index.largest.load(Ordering::Relaxed), 1024);
+    assert_eq!(index.largest.load(Ordering::Relaxed), 1024 + 1, "the rows of the chunks, and the watermark");
     fixture.sweep(&chunks);
     assert!(!fixture.extents()[0].ends_with("000000000001.extent"));
     assert!(stored.iter().flatten().all(|(hash, _)| chunks.get_checked(hash).unwrap().is_some()));
