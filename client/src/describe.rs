@@ -232,7 +232,7 @@ pub(crate) fn describe_once(
         for (addr, mut client) in queue_servers.clients() {
             match within_rpc(client.describe(DescribeRequest { at_once: !is_whole })).await {
                 Ok(answer) if !answer.get_ref().nodes.is_empty() => {
-                    if !refusals.is_empty() {
+                    if !refusals.is_empty() && queue_servers.is_configured(&addr) {
                         queue_servers.continue_at(&addr);
                     }
                     let mut description = answer.into_inner();
