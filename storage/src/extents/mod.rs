@@ -16,6 +16,7 @@
 //! - [`pressure`]: how urgent both are; [`unreferenced`]: counts what waits for a Collect; [`shortfall`]: what undo has to release
 //! - [`hold`]: keeps chunks from being freed while a backup reads them
 //! - [`inventory`]: lists the records of each sealed extent, so that a start need not scan it
+//! - [`search`]: looks for chunks in extents that are not open
 //!
 //! # Invariants
 //! - The index can be lost at any time, because extents describe themselves. A row that points to a chunk is written after the chunk.
@@ -55,6 +56,7 @@ mod reserve;
 mod reset;
 mod rows;
 mod scan;
+mod search;
 mod share;
 mod shortfall;
 mod small;
@@ -88,6 +90,7 @@ pub use index::is_damage;
 pub use lock::IndexGuard;
 pub use pressure::Outlook;
 pub(crate) use pressure::Urgency;
+pub use search::absent_from;
 pub(crate) use share::PendingDrop;
 pub use share::{BulkRefusal, BulkSpace, Provision};
 pub use shortfall::Shortfall;

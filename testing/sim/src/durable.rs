@@ -2,18 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use gossamer_cluster_node::storage::disks::extents_dir;
-use gossamer_cluster_node::storage::extents::{self, Chunks};
-use gossamer_cluster_node::storage::kv::memory::Memory as Rows;
+use gossamer_cluster_node::storage::extents::absent_from;
 use gossamer_cluster_node::storage::log::{self, Log};
 use gossamer_proto::hash::Hash;
-use gossamer_proto::limits::EXTENT_BYTES;
-use gossamer_world::World;
 use gossamer_world::memory::Memory;
+use gossamer_world::{Files, World};
 use tokio::runtime::Builder;
 
 use crate::coverage::Counter;
@@ -158,15 +155,12 @@ fn reaches(disk: &Memory, index: u64) -> Result<bool> {
 
 /// Those of the chunks that the extents on a disk lack.
 fn absent(disk: &Memory, chunks: &[Hash]) -> Result<Vec<Hash>> {
-    let world: World = world::of_host("durable", &disk.durable_copy(), &Connections::default(), 0);
+    let disk = disk.durable_copy();
     let of_chunk_disks = chunk_disks::PATHS.into_iter().chain([chunk_disks::UNMOUNTED_PATH]).map(extents_dir);
     let mut absent = chunks.to_vec();
     for dir in of_chunk_disks.chain(["/node/extents".into()]) {
-        if !absent.is_empty() && world.files.exists(&dir)? {
-            let settings =
-                extents::Config { extent_bytes: EXTENT_BYTES, reserve_bytes: 0, after_crash: false };
-            let opened = Chunks::open(&world, &dir, Arc::new(Rows::default()), settings);
-            absent = opened.context("durable extents cannot be opened")?.pin(&absent)?;
+        if !absent.is_empty() && disk.exists(&dir)? {
+            absent = absent_from(&disk, &dir, &absent).context("durable extents cannot be read")?;
         }
     }
     Ok(absent)

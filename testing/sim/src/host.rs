@@ -19,7 +19,7 @@ use gossamer_proto::trust::Trust;
 use gossamer_queue_server as queue_server;
 use gossamer_world::blocking::Gate;
 use gossamer_world::memory::Memory;
-use gossamer_world::{Alerts, Blocking, Files, World};
+use gossamer_world::{Alerts, Blocking, World};
 use tokio_util::sync::CancellationToken;
 use turmoil::Sim;
 
@@ -225,12 +225,7 @@ impl Server {
 
     /// The violations so far.
     pub fn violations(&self) -> Vec<String> {
-        let mut violations: Vec<String> = self.leases.borrow().iter().flat_map(Leases::violations).collect();
-        // Even if a folder was set back, a node that lacks a committed entry must never lead.
-        if self.disk.exists(Path::new("/node/diverged")).unwrap_or_default() {
-            violations.push(format!("{} takes no part: a leader lacked what was committed there", self.host));
-        }
-        violations
+        self.leases.borrow().iter().flat_map(Leases::violations).collect()
     }
 
     /// Ends the process. Its destructors still run, but can no longer change the disk.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::{Duration, SystemTime};
 
-use anyhow::{Result, anyhow, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use gossamer_client::{Client, Config};
 use gossamer_history::Return;
 use gossamer_history::check::check;
@@ -94,6 +94,7 @@ pub fn seed(seed: u64, set_time: &mut dyn FnMut(Duration)) -> Result<Outcome> {
         counter,
         durable: DurabilityChecker::default(),
         disk_out_until: BTreeMap::new(),
+        used_bytes: Vec::new(),
         set_time,
     };
     let ran = run.drive(&mut sim, cluster, plan);
@@ -200,6 +201,8 @@ struct Run<'a> {
     durable: DurabilityChecker,
     /// Until when a fault may keep a chunk disk from a host. Two such faults may leave the host without room.
     disk_out_until: BTreeMap<(String, &'static str), Duration>,
+    /// What each disk used after the last step.
+    used_bytes: Vec<u64>,
     set_time: &'a mut dyn FnMut(Duration),
 }
 
@@ -254,10 +257,15 @@ impl Run<'_> {
             [self.state.violations.borrow().clone(), self.ledger.violations(), nemesis.violations()].concat();
         ensure!(violations.is_empty(), "after {:?}: {violations:?}", sim.elapsed());
         let acknowledged = self.state.acknowledged.take().into_iter().max();
-        for (host, disk) in nemesis.disks() {
-            ensure!(disk.used() < MAX_DISK_BYTES, "{} bytes are used on the disk of {host}", disk.used());
-        }
         let now = sim.elapsed();
+        // A new file changes what its disk uses.
+        if !nemesis.disks().map(|(_, disk)| disk.used()).eq(self.used_bytes.iter().copied()) {
+            self.used_bytes = nemesis.disks().map(|(_, disk)| disk.used()).collect();
+            nemesis.check_folders().with_context(|| format!("after {now:?}"))?;
+            for (host, disk) in nemesis.disks() {
+                ensure!(disk.used() < MAX_DISK_BYTES, "{} bytes are used on the disk of {host}", disk.used());
+            }
+        }
         for obligation in self.ledger.copies(|copies| copies.take_due(now, nemesis.has_chunk_disk_fault())) {
             check_copies(&obligation, nemesis.disks(), nemesis.excused(now), &self.ledger)?;
         }

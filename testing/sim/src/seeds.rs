@@ -17,6 +17,9 @@ use gossamer_world::known_bug::KnownBug;
 const SEED_TIMEOUT: Duration = Duration::from_secs(300);
 /// With at least this many seeds, every event on the coverage list must have happened at least once.
 const COVERING_SEEDS: u64 = 100;
+/// Large buffers are allocated and freed all the time. So a run keeps its memory, in one heap of huge pages.
+const MALLOC_TUNABLES: &str = "glibc.malloc.mmap_threshold=33554432:glibc.malloc.trim_threshold=1000000000:\
+    glibc.malloc.top_pad=67108864:glibc.malloc.arena_max=1:glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=500";
 
 /// Runs the seeds and prints their combined results.
 pub(crate) fn run(seeds: Range<u64>, jobs: Option<usize>) -> Result<ExitCode> {
@@ -52,8 +55,7 @@ pub(crate) fn run(seeds: Range<u64>, jobs: Option<usize>) -> Result<ExitCode> {
 pub(crate) fn run_one(seed: u64, bug: Option<KnownBug>) -> Result<Outcome> {
     let mut command = Command::new(std::env::current_exe()?);
     command.args(["seed", &seed.to_string(), "--json"]).env_remove("RUST_LOG").env("RUST_BACKTRACE", "0");
-    // Large buffers are allocated and freed all the time: returning each to the kernel would take a third of the run time.
-    command.env("MALLOC_MMAP_THRESHOLD_", "1000000000").env("MALLOC_TRIM_THRESHOLD_", "1000000000");
+    command.env("GLIBC_TUNABLES", MALLOC_TUNABLES);
     if let Some(bug) = bug {
         command.args(["--bug", &format!("{bug:?}")]);
     }

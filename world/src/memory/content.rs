@@ -28,7 +28,8 @@ pub(super) enum Unsynced {
 
 /// The content of a file. It is sparse: a missing page stands for zeros.
 pub(super) struct Content {
-    pages: BTreeMap<u64, Page>,
+    /// Shared with copies of the file until one of them changes.
+    pages: Arc<BTreeMap<u64, Page>>,
     length: u64,
     /// For each page that was changed since the last sync, what it held then.
     before: BTreeMap<u64, OldSectors>,
@@ -119,7 +120,7 @@ impl Content {
                     length.saturating_sub(number * PAGE_BYTES).min(PAGE_BYTES) as usize..PAGE_BYTES as usize;
                 Arc::make_mut(self.change(number, sectors(&gone)))[gone.clone()].fill(0);
                 if gone.start == 0 {
-                    self.pages.remove(&number);
+                    Arc::make_mut(&mut self.pages).remove(&number);
                 }
             }
         }
@@ -149,7 +150,7 @@ impl Content {
             };
             for sector in bits(before.sectors).filter(is_lost) {
                 lost += SECTOR_BYTES;
-                let page = self.pages.entry(number).or_insert_with(zeros);
+                let page = Arc::make_mut(&mut self.pages).entry(number).or_insert_with(zeros);
                 copy(page, before.page.as_ref(), sector);
             }
         }
@@ -168,7 +169,7 @@ impl Content {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
         let (number, within) = (offset / PAGE_BYTES, (offset % PAGE_BYTES) as usize);
-        Arc::make_mut(self.pages.entry(number).or_insert_with(zeros))[within] ^= mask;
+        Arc::make_mut(Arc::make_mut(&mut self.pages).entry(number).or_insert_with(zeros))[within] ^= mask;
         for unsynced in [&mut self.before, &mut self.lost] {
             if let Some(OldSectors { page: Some(page), .. }) = unsynced.get_mut(&number) {
                 Arc::make_mut(page)[within] ^= mask;
@@ -201,7 +202,7 @@ impl Content {
             }
         }
         before.keep(clean & !left, self.pages.get(&number));
-        self.pages.entry(number).or_insert_with(zeros)
+        Arc::make_mut(&mut self.pages).entry(number).or_insert_with(zeros)
     }
 
     fn resize(&mut self, length: u64) {

@@ -159,16 +159,23 @@ impl Nemesis {
         })
     }
 
-    /// The violations so far: those that the servers report, and each node that was suspended without a reason.
+    /// The violations that the servers have reported so far.
     pub fn violations(&self) -> Vec<String> {
-        let is_accused = |server: &&Server| {
-            !self.set_back.contains(&server.host)
-                && server.disk.exists(Path::new("/node/suspended")).unwrap_or(false)
-        };
-        let accused = self.servers.iter().filter(is_accused);
-        let accused =
-            accused.map(|server| format!("{} was suspended, and nobody had set it back", server.host));
-        self.servers.iter().flat_map(Server::violations).chain(accused).collect()
+        self.servers.iter().flat_map(Server::violations).collect()
+    }
+
+    /// Fails if a node has barred its folder without a reason.
+    pub fn check_folders(&self) -> Result<()> {
+        for Server { host, disk, .. } in &self.servers {
+            let has = |path: &str| disk.exists(Path::new(path)).unwrap_or(false);
+            // Even if a folder was set back, a node that lacks a committed entry must never lead.
+            ensure!(!has("/node/diverged"), "{host} takes no part: a leader lacked what was committed there");
+            ensure!(
+                self.set_back.contains(host) || !has("/node/suspended"),
+                "{host} was suspended, and nobody had set it back"
+            );
+        }
+        Ok(())
     }
 
     /// Begins and ends the faults that are due. `at` is the time since the clients began.
