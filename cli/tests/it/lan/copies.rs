@@ -29,23 +29,26 @@ impl<'lab> Spread<'lab> {
     fn start(lab: &'lab Lab, machines: &[&str]) -> Self {
         let spread = Spread { lab, clients: lab.found_with("h2", &words(machines[0])) };
         for (number, options) in (3..).zip(&machines[1..]) {
-            let host = format!("h{number}");
-            let data = lab.path(&host).join("data");
-            let up = [
-                "gossamer",
-                "up",
-                "--dir",
-                data.to_str().unwrap(),
-                "--reserve",
-                RESERVE_MIB,
-                "--token",
-                &spread.clients.token,
-            ];
-            lab.spawn(&host, "up", &[&up[..], &words(options)].concat(), &[("GOSSAMER_EXPERIMENTAL", "1")]);
+            spread.join(&format!("h{number}"), options);
         }
         spread.clients.wait_voters(CLIENT, machines.len() as u64);
         spread.status("the level", |status| status["level"].as_u64() >= Some(level::PLACEMENT.into()));
         spread
+    }
+
+    fn join(&self, host: &str, options: &str) {
+        let data = self.lab.path(host).join("data");
+        let up = [
+            "gossamer",
+            "up",
+            "--dir",
+            data.to_str().unwrap(),
+            "--reserve",
+            RESERVE_MIB,
+            "--token",
+            &self.clients.token,
+        ];
+        self.lab.spawn(host, "up", &[&up[..], &words(options)].concat(), &[("GOSSAMER_EXPERIMENTAL", "1")]);
     }
 
     /// Runs a line of shell in the client's folder. `g` is the program.
@@ -144,6 +147,14 @@ fn two_machines_and_an_arbiter() {
             .find(|node| node["duty"] == "arbiter" && node["stored_bytes"] == 0)
     });
     cluster.clients.verify(CLIENT, 3);
+
+    // Another arbiter gets the vote of one that is lost.
+    cluster.sh("g config set replace-after 2s").ok();
+    cluster.kill(&["h4"]);
+    lab.call(&["wipe", "h4"]);
+    cluster.status("the loss", |status| status["tolerates"] == 0);
+    cluster.join("h4", "--arbiter");
+    cluster.status("the new arbiter to vote", |status| status["tolerates"] == 1);
 }
 
 /// A zone is lost and rebuilt, a machine is drained, and at last more machines are lost than there are copies.

@@ -167,13 +167,13 @@ async fn situation(
     settled: Option<u64>,
     since: Instant,
 ) -> Result<Situation, ProposeError> {
-    let mut now = survey::situation(lead, view, settled).await.map_err(unreadable)?;
+    let mut now = survey::known(lead, view).await.map_err(unreadable)?;
     let silence = Duration::from_millis(lead.catalogue.setting(Setting::ReplaceAfter));
     // A new leader cannot call a voter gone before it has listened for as long as a voter may be silent.
     if since.elapsed() > silence {
         now.gone.extend(lead.raft.silent(silence));
     }
-    Ok(now)
+    survey::situation(lead, view, settled, now).await.map_err(unreadable)
 }
 
 fn unreadable(error: BackendError) -> ProposeError {

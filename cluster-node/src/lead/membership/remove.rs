@@ -167,9 +167,9 @@ async fn situation_without(lead: &Lead, view: &View, node: u64) -> Result<Situat
     let began = Instant::now();
     loop {
         let settled = lead.view.borrow().applied.map(|at| at.index);
-        let mut now = survey::situation(lead, view, settled).await?;
-        now.retired.entry(node).or_insert(false);
-        now.ready.remove(&node);
+        let mut known = survey::known(lead, view).await?;
+        known.retired.entry(node).or_insert(false);
+        let now = survey::situation(lead, view, settled, known).await?;
         let replicas = view.replicas.iter().any(|replica| !now.retired.contains_key(replica));
         if now.voters_then() >= now.voters_now() || !replicas || began.elapsed() > CATCH_UP_TIMEOUT {
             return Ok(now);

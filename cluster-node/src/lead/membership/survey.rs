@@ -31,17 +31,19 @@ pub(super) async fn known(lead: &Lead, view: &View) -> Result<Situation, Backend
 ///
 /// A member that does not answer counts as holding nothing. Members that Raft already finds silent are not asked, because commits may be
 /// waiting.
+///
+/// `now` is what is [`known`], with the voters that the caller counts as gone or removed. Whether an arbiter is ready depends on them.
 pub(super) async fn situation(
     lead: &Lead,
     view: &View,
     settled: Option<u64>,
+    mut now: Situation,
 ) -> Result<Situation, BackendError> {
-    let mut now = known(lead, view).await?;
     let mut reports = reports(lead, view, settled).await;
     let hangs = |report: &NodeReport| DiskState::of(report) == DiskState::Hanging;
     let replace_after_ms = lead.catalogue.setting(Setting::ReplaceAfter);
     let gone = reports.values().filter(|report| hangs(report) && report.disk_waiting_ms > replace_after_ms);
-    now.gone = gone.map(|report| report.id).collect();
+    now.gone.extend(gone.map(|report| report.id));
     let placement = lead.catalogue.placement();
     let listed = placement.nodes.iter().map(|node| node.id).filter(|id| placement.is_arbiter(*id));
     now.arbiters =
