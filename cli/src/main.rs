@@ -5,7 +5,7 @@
 //! - [`command`]: one file per command; clients use `gossamer-client`, servers `gossamer-machine`
 //! - [`copier`]: runs the plans of `gossamer-sync`, and prints what happens
 //! - [`undo_line`]: says how to undo a command; [`epilogue`]: what follows a command, however it ends
-//! - [`mc`]: what the program does under that name; [`fstab`]: and as `mount.gossamer`
+//! - [`mc`]: what the program does under that name; [`fstab`]: and as `mount.gossamer`; [`supervisor`]: and for the program of a mount
 //! - [`look_alike`]: names that look like a missing one
 //! - [`show`]: output for people and as JSON, with progress, sizes and times
 //! - [`failure`]: errors with their exit codes; [`failures`]: those of many files, which [`cause`] groups
@@ -38,6 +38,7 @@ mod question;
 mod runtime;
 mod saved_login;
 mod show;
+mod supervisor;
 mod undo_line;
 mod unit;
 mod user_files;
@@ -73,6 +74,9 @@ fn main() -> ExitCode {
     }
     if fstab::is_called() {
         return fstab::main();
+    }
+    if supervisor::is_called() {
+        return supervisor::main();
     }
     let mut arguments = match Arguments::typed() {
         Ok(arguments) => arguments,

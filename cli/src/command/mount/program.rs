@@ -1,32 +1,25 @@
-//! The program that runs while a folder is mounted.
-//!
-//! # What it does not guarantee
-//! - That processes end which leave the program's process group, or which it starts in a terminal. They lose access to the files.
+//! The program that runs while a folder is mounted, under a [`supervisor`].
 
 use std::env;
 use std::ffi::OsString;
-use std::io::{self, IsTerminal};
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, absolute};
 use std::time::Duration;
 
 use rustix::fs::{Access, access};
-use rustix::process::{Pid, Signal, kill_process, kill_process_group, set_parent_process_death_signal};
+use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::{Child, Command};
 
 use crate::args::secret;
 use crate::failure::{FAILED, Failure, USAGE};
+use crate::supervisor::{self, KILL_ORDER, SIGNAL_CODE_BASE};
 
 /// How long the program may take to end after SIGTERM.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
-/// Shells add this to the number of the signal that has ended a program.
-const SIGNAL_CODE_BASE: i32 = 128;
 
 /// A running program, or none.
 pub(super) struct Program {
-    child: Option<Child>,
-    /// Its own process group. In a terminal it stays in ours, or it could not read from there.
-    group: Option<Pid>,
+    supervisor: Option<Child>,
 }
 
 /// Fails if there is no such program. One that lies in the mount cannot be checked yet.
@@ -46,33 +39,24 @@ pub(super) fn check(words: &[OsString], mount_point: &Path) -> Result<(), Failur
 }
 
 impl Program {
-    /// Must be called on the main thread: the kernel kills the program when the thread ends that has started it.
-    #[allow(unsafe_code, reason = "the standard library has no safe way to let a child die with its parent")]
+    /// Must be called on the main thread: the program is killed when the thread ends that has started it.
     pub(super) fn start(words: &[OsString], mount_point: &Path) -> Result<Program, Failure> {
-        let Some((name, arguments)) = words.split_first() else {
-            return Ok(Program { child: None, group: None });
-        };
-        let mut command = Command::new(name);
-        command.args(arguments).env_remove("NOTIFY_SOCKET");
+        let Some(name) = words.first() else { return Ok(Program { supervisor: None }) };
+        let mut command = Command::from(supervisor::command(words));
+        command.env_remove("NOTIFY_SOCKET");
         // Our working directory may be the one that the mount hides. Its path leads into the mount.
         if env::current_dir().is_ok_and(|dir| dir == mount_point) {
             command.current_dir(mount_point);
         }
         secret::remove_hidden_arguments(&mut command);
-        let has_group = !io::stdin().is_terminal();
-        if has_group {
-            command.process_group(0);
-        }
-        // SAFETY: the closure makes one system call, and neither allocates nor locks.
-        unsafe { command.pre_exec(|| Ok(set_parent_process_death_signal(Some(Signal::KILL))?)) };
         let child =
             command.spawn().map_err(|error| Failure::new(FAILED, format!("{}: {error}", name.display())))?;
-        Ok(Program { group: pid(&child).filter(|_| has_group), child: Some(child) })
+        Ok(Program { supervisor: Some(child) })
     }
 
     /// Waits for its end, and passes on its exit code. Without a program, waits for ever.
     pub(super) async fn ended(&mut self) -> Result<(), Failure> {
-        let Some(child) = &mut self.child else { return std::future::pending().await };
+        let Some(child) = &mut self.supervisor else { return std::future::pending().await };
         let status = child.wait().await.map_err(|error| Failure::new(FAILED, error))?;
         match status.code().unwrap_or_else(|| SIGNAL_CODE_BASE + status.signal().unwrap_or(0)) {
             0 => Ok(()),
@@ -83,23 +67,21 @@ impl Program {
     /// Asks it to end, and kills what is left after a while.
     pub(super) async fn stop(mut self) {
         self.signal(Signal::TERM);
-        if let Some(child) = &mut self.child {
+        if let Some(child) = &mut self.supervisor {
             let _ = tokio::time::timeout(STOP_TIMEOUT, child.wait()).await;
         }
         self.kill();
     }
 
     pub(super) fn kill(&self) {
-        self.signal(Signal::KILL);
+        self.signal(KILL_ORDER);
     }
 
     fn signal(&self, signal: Signal) {
-        // It may have ended already.
-        let _ = match (self.group, self.child.as_ref().and_then(pid)) {
-            (Some(group), _) => kill_process_group(group, signal),
-            (None, Some(process)) => kill_process(process, signal),
-            (None, None) => Ok(()),
-        };
+        if let Some(supervisor) = self.supervisor.as_ref().and_then(pid) {
+            // It may have ended already.
+            let _ = kill_process(supervisor, signal);
+        }
     }
 }
 

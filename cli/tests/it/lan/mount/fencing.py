@@ -5,6 +5,7 @@ import fcntl
 import os
 import signal
 import sqlite3
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import chdir, closing
 from pathlib import Path
@@ -90,7 +91,19 @@ def started_in_the_mount_point() -> None:
     assert not os.listdir("here") and gossamer("cat", "try/here/f") == b"stored\n"
 
 
+def nothing_outlives_its_mount() -> None:
+    """Not even a daemon, which keeps the pipe open as long as it lives."""
+    os.mkdir("z")
+    program = ["sh", "-c", "(setsid sleep 100 &); echo started; sleep 100"]
+    killed = subprocess.Popen(["gossamer", "-q", "mount", "try/", "z", "--", *program], stdout=subprocess.PIPE)
+    assert killed.stdout and killed.stdout.readline() == b"started\n"
+    killed.kill()
+    killed.communicate(timeout=30)
+    assert b"status: 7" in gossamer("mount", "try/", "z", "--", "sh", "-c", "(setsid sleep 100 &); exit 7", code=7)
+
+
 begin()
+nothing_outlives_its_mount()
 started_in_the_mount_point()
 locks()
 takeover()

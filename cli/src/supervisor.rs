@@ -1,0 +1,118 @@
+//! The process between a mount and its program. It adopts all that the program starts, so that nothing outlives the mount, even if that is
+//! killed. Process groups and the kernel's signal at a parent's death would miss daemons and the children of `runuser`.
+//!
+//! # What it does not guarantee
+//! - That processes end which this user may not signal, or any but the program itself if the supervisor is killed.
+
+use std::ffi::OsString;
+use std::io::{self, IsTerminal};
+use std::os::unix::process::CommandExt;
+use std::process::{Command, ExitCode};
+use std::time::Duration;
+use std::{env, fs, thread};
+
+use rustix::process::{
+    Pid, Signal, WaitOptions, WaitStatus, getpid, kill_process, kill_process_group, set_child_subreaper,
+    set_parent_process_death_signal, wait, waitpid,
+};
+use tokio::signal::unix::{SignalKind, signal};
+
+use crate::runtime;
+use crate::show::tell;
+
+/// The name under which this program is a supervisor.
+const NAME: &str = "gossamer-supervisor";
+/// Makes a supervisor kill everything. SIGTERM is passed on to the program.
+pub(crate) const KILL_ORDER: Signal = Signal::USR1;
+/// Shells add this to the number of the signal that has ended a program.
+pub(crate) const SIGNAL_CODE_BASE: i32 = 128;
+/// Each round kills one generation of processes.
+const MAX_KILL_ROUNDS: usize = 500;
+const KILL_ROUND_PAUSE: Duration = Duration::from_millis(10);
+
+/// The command that runs a program under a supervisor, which exits with the program's code. It has to be spawned on the main thread.
+pub(crate) fn command(program: &[OsString]) -> Command {
+    // This path also works if the file was replaced or deleted.
+    let mut command = Command::new("/proc/self/exe");
+    command.arg0(NAME).args(program);
+    bind(&mut command, KILL_ORDER);
+    command
+}
+
+pub(crate) fn is_called() -> bool {
+    env::args_os().next().is_some_and(|program| program == NAME)
+}
+
+pub(crate) fn main() -> ExitCode {
+    let mut words = env::args_os().skip(1);
+    let name = words.next().unwrap_or_default();
+    let mut command = Command::new(&name);
+    bind(command.args(words), Signal::KILL);
+    let ended = runtime::run_brief(supervise(command)).flatten();
+    kill_descendants();
+    ExitCode::from(ended.unwrap_or_else(|error| {
+        tell!("gossamer: {}: {error}", name.display());
+        1
+    }))
+}
+
+/// In a terminal, a program has to stay in the shell's process group, or it could not read from there.
+fn has_own_group() -> bool {
+    !io::stdin().is_terminal()
+}
+
+/// Lets the kernel send this signal to the child when the thread ends that has started it.
+#[allow(unsafe_code, reason = "the standard library has no safe way to let a child die with its parent")]
+fn bind(command: &mut Command, at_death: Signal) {
+    if has_own_group() {
+        command.process_group(0);
+    }
+    // SAFETY: the closure makes one system call, and neither allocates nor locks.
+    unsafe { command.pre_exec(move || Ok(set_parent_process_death_signal(Some(at_death))?)) };
+}
+
+/// Returns the exit code, once the program has ended or has to be killed.
+async fn supervise(mut command: Command) -> io::Result<u8> {
+    set_child_subreaper(Some(getpid()))?;
+    let watch = |wanted: Signal| signal(SignalKind::from_raw(wanted.as_raw()));
+    let (mut kill, mut terminate, mut exited) =
+        (watch(KILL_ORDER)?, watch(Signal::TERM)?, watch(Signal::CHILD)?);
+    // A terminal sends these to the program itself.
+    let _survived = [watch(Signal::INT)?, watch(Signal::QUIT)?, watch(Signal::HUP)?];
+    let program = Pid::from_child(&command.spawn()?);
+    let pass_on = if has_own_group() { kill_process_group } else { kill_process };
+    loop {
+        tokio::select! {
+            _ = kill.recv() => return Ok((SIGNAL_CODE_BASE + Signal::KILL.as_raw()) as u8),
+            _ = terminate.recv() => drop(pass_on(program, Signal::TERM)),
+            _ = exited.recv() => {
+                while let Some((child, status)) = wait(WaitOptions::NOHANG)? {
+                    if child == program {
+                        return Ok(code(status));
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn code(status: WaitStatus) -> u8 {
+    status.exit_status().unwrap_or_else(|| SIGNAL_CODE_BASE + status.terminating_signal().unwrap_or(0)) as u8
+}
+
+/// Kills all children. Theirs become ours, and are killed next.
+fn kill_descendants() {
+    for _ in 0..MAX_KILL_ROUNDS {
+        let processes = fs::read_dir("/proc").into_iter().flatten().flatten();
+        let pids = processes.filter_map(|entry| Pid::from_raw(entry.file_name().to_str()?.parse().ok()?));
+        // Only children can be waited for, and one keeps its number until that has succeeded.
+        let found = pids.filter(|pid| {
+            waitpid(Some(*pid), WaitOptions::NOHANG)
+                .is_ok_and(|ended| ended.is_some() || kill_process(*pid, Signal::KILL).is_ok())
+        });
+        if found.count() == 0 {
+            return;
+        }
+        thread::sleep(KILL_ROUND_PAUSE);
+    }
+}
