@@ -109,7 +109,7 @@ impl Client {
         self.describe_with_retries(progress, true).await
     }
 
-    async fn describe_with_retries(
+    pub(crate) async fn describe_with_retries(
         &self,
         progress: &dyn Progress,
         is_whole: bool,

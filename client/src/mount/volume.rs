@@ -43,6 +43,8 @@ pub struct Feed {
     pub cursor: Cursor,
     /// In the order of the log. `None` if they are not known, so that anything may have changed.
     pub changes: Option<Vec<Change>>,
+    /// The parts of the folder that are mounted exclusively now.
+    pub exclusive_folders: Vec<String>,
 }
 
 /// The room for files.
@@ -171,8 +173,8 @@ impl Volume {
 
     /// Returns the room that a majority of the voters has, or with `copies N` that of the whole cluster.
     pub async fn space(&self) -> Result<Space, MountError> {
-        let description =
-            self.client.describe().await.map_err(|error| MountError::Unavailable(error.to_string()))?;
+        let described = self.client.describe_with_retries(&*self.client.0.progress, false).await;
+        let description = described.map_err(|error| MountError::Unavailable(error.to_string()))?;
         let Some(best) = best_informed(&description) else { return Ok(Space::default()) };
         if let Some(spread) = best.spread.as_ref().filter(|spread| spread.copies > 0) {
             let (total_bytes, files) = (spread.capacity_bytes, best.files);
@@ -249,5 +251,6 @@ fn feed(found: v1::LookedUp) -> Feed {
     Feed {
         cursor: Cursor { epoch, index },
         changes: found.is_complete.then(|| found.changes.into_iter().map(change).collect()),
+        exclusive_folders: found.exclusive_folders,
     }
 }

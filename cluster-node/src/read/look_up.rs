@@ -44,6 +44,17 @@ impl Server {
             changes: changes.unwrap_or_default(),
             ..Default::default()
         };
+        let mounts = self.catalogue.mounts();
+        let exclusive =
+            mounts.all().filter(|session| session.exclusive.is_some()).map(|session| &session.folder);
+        found.exclusive_folders = exclusive
+            .filter_map(|folder| match task.folder.starts_with(folder) {
+                true => Some(&task.folder),
+                false => folder.starts_with(&task.folder).then_some(folder),
+            })
+            .filter(|folder| may_read(folder))
+            .cloned()
+            .collect();
         if task.lists_buckets {
             found.buckets = self.catalogue.buckets_for(&access.clients, by)?;
         }

@@ -19,6 +19,9 @@ pub enum Error {
     /// Another file system is at the mount point.
     #[error("{0} is busy: something is mounted there already")]
     Busy(PathBuf),
+    /// There is no mount point.
+    #[error("{0} does not exist; make an empty folder there first")]
+    Missing(PathBuf),
     /// The mount point has files.
     #[error("{0} is not empty; a mount would hide its files")]
     NotEmpty(PathBuf),

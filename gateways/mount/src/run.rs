@@ -2,11 +2,14 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use gossamer_client::mount::{Edit, Lease, MountError, Session, Volume};
 use gossamer_client::{Client, Condition, Progress, PutOptions};
 use gossamer_proto::v1::Versioning;
+use rustix::io::Errno;
 use tokio::task::JoinSet;
+use tokio::time::timeout;
 
 use crate::kernel::Connection;
 use crate::locks::LEASE_POLL_INTERVAL;
@@ -14,6 +17,11 @@ use crate::names::path;
 use crate::node::plain_folder;
 use crate::state::FileSystem;
 use crate::{Access, Config, Error, MountPoint, upkeep};
+
+/// How long a mount that stops merges patches. It leaves the rest to the cluster.
+const MERGE_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long it tries to end its session, which otherwise expires.
+const END_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A mounted folder.
 pub struct Mount {
@@ -72,8 +80,7 @@ impl Mount {
         };
         let connected = Box::pin(connected).await;
         if let (Err(_), Some(session)) = (&connected, session) {
-            // If this fails, the session expires.
-            let _ = session.end().await;
+            end(&session).await;
         }
         connected
     }
@@ -101,14 +108,16 @@ impl Mount {
         let Mount { fs, connection, _upkeep, .. } = self;
         let unmounted = connection.unmount().await;
         fs.state().is_stopping = true;
-        let stored = fs.commit_all().await.and(fs.settle().await);
-        fs.merge_patches(std::time::Duration::ZERO).await;
+        let storing = async { fs.commit_all().await.and(fs.settle().await) };
+        let stored = timeout(fs.config.call_timeout.unwrap_or(Duration::MAX), storing).await;
+        let stored = stored
+            .unwrap_or(Err(Errno::TIMEDOUT))
+            .and_then(|()| fs.state().lost_after_close.map_or(Ok(()), Err));
+        let _ = timeout(MERGE_TIMEOUT, fs.merge_patches(Duration::ZERO)).await;
         drop(_upkeep);
         let session = fs.state().session.take();
-        if let Some(session) = session
-            && let Err(error) = session.end().await
-        {
-            tracing::debug!(%error, "the mount session is left to expire");
+        if let Some(session) = session {
+            end(&session).await;
         }
         stored.map_err(|errno| Error::NotStored(errno.into())).and(unmounted)
     }
@@ -116,6 +125,12 @@ impl Mount {
     /// Leaves the mount point attached, so that nothing is written to the disk beneath it. The process should exit.
     pub fn abandon(self) {
         self.fs.state().is_stopping = true;
+    }
+}
+
+async fn end(session: &Session) {
+    if !matches!(timeout(END_TIMEOUT, session.end()).await, Ok(Ok(()))) {
+        tracing::debug!("the mount session is left to expire");
     }
 }
 

@@ -55,6 +55,7 @@ pub(crate) struct State {
     pub(crate) cache: Cache,
     /// When the newest request was sent whose changes the cache has.
     pub(crate) validated: Option<Instant>,
+    pub(crate) exclusive_folders: Vec<String>,
     pub(crate) space: Option<(Instant, Arc<Space>)>,
     pub(crate) nodes: HashMap<NodeId, Box<Node>>,
     pub(crate) by_path: BTreeMap<String, NodeId>,
@@ -75,8 +76,12 @@ pub(crate) struct State {
     pub(crate) dirty_bytes: u64,
     /// The nodes at [`Place::Delayed`].
     pub(crate) delayed: BTreeSet<NodeId>,
-    /// A loss that no `close` could report.
-    pub(crate) unreported: Option<Errno>,
+    /// Those of them that were lost, until a call has reported that.
+    pub(crate) unreported: BTreeMap<NodeId, Errno>,
+    /// Such a loss that only a call for another file has reported. The exit reports it again.
+    pub(crate) lost_after_close: Option<Errno>,
+    /// When a draft was last lost.
+    pub(crate) lost_at: Option<Instant>,
     /// Files that this mount has patched, and when they were last used.
     pub(crate) patched: HashMap<NodeId, Instant>,
 

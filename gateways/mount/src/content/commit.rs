@@ -65,7 +65,10 @@ impl FileSystem {
     /// Stores the new files of an exclusive mount, and fails if one was lost since the last call.
     pub(crate) async fn settle(self: &Arc<Self>) -> Result<()> {
         self.commit_delayed().await;
-        self.state().unreported.take().map_or(Ok(()), Err)
+        let mut state = self.state();
+        let lost = std::mem::take(&mut state.unreported).into_values().next();
+        state.lost_after_close = state.lost_after_close.or(lost);
+        lost.map_or(Ok(()), Err)
     }
 
     /// Must not be dropped.

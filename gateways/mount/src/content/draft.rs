@@ -107,10 +107,11 @@ impl State {
         if is_delayed || node.writers > 0 || !draft.content.is_empty() {
             tracing::error!("{}: changes were not stored: {why}", node.path);
             node.losses = (node.losses.0 + 1, why);
+            self.lost_at = Some(Instant::now());
         }
         if is_delayed {
             node.place = Place::Removed;
-            self.unreported = Some(why);
+            self.unreported.insert(id, why);
             self.unname(id);
         }
         self.outdate(id);

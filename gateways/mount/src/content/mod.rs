@@ -1,5 +1,5 @@
 //! Files from [`open`] to close: [`mod@write`] and [`attributes`] collect changes in a [`draft`], whose [`overlay`] covers the stored version
-//! for [`read`], until [`commit`] stores it.
+//! for [`read`], until [`commit`] stores it. [`risk`] says when that must not wait.
 
 pub(crate) mod attributes;
 mod commit;
@@ -7,4 +7,5 @@ pub(crate) mod draft;
 pub(crate) mod open;
 mod overlay;
 pub(crate) mod read;
+mod risk;
 pub(crate) mod write;

@@ -32,6 +32,8 @@ pub(crate) struct Handle {
     awaits_close: bool,
     /// The losses of its node before it was opened.
     losses: u64,
+    /// Whether its next write waits until it is stored.
+    pub(super) is_at_risk: bool,
     pub(super) ahead: ReadAhead,
 }
 
@@ -55,6 +57,7 @@ impl FileSystem {
         let reopening = self.state().reopening.remove(&thread);
         let _turn = self.turn(id).await?;
         let refreshed = self.refresh(id, Freshness::Current, Detail::File).await;
+        let is_at_risk = purpose == Purpose::Write && self.is_at_risk(id).await;
         let mut state = self.state();
         let has_moved = state.node(id)?.moved.is_some_and(|at| at.elapsed() < 2 * CACHE_TIME);
         let file = match (refreshed, reopening) {
@@ -69,7 +72,9 @@ impl FileSystem {
             (Err(errno), _) => return Err(errno),
         };
         state.build_on(id, file)?;
-        state.add_handle(id, purpose)
+        let handle = state.add_handle(id, purpose)?;
+        state.handles.entry(handle).and_modify(|handle| handle.is_at_risk = is_at_risk);
+        Ok(handle)
     }
 
     pub(crate) async fn sync(self: &Arc<Self>, handle: HandleId) -> Result<()> {
@@ -85,10 +90,17 @@ impl FileSystem {
         if purpose == Purpose::Read {
             return Ok(());
         }
-        if self.with_node(id, |node| matches!(node.place, Place::Stored | Place::Removed))? {
-            self.commit(id).await?;
+        let waits = match self.with_node(id, |node| node.place.clone())? {
+            Place::Delayed => self.is_at_risk(id).await,
+            place => matches!(place, Place::Stored | Place::Removed),
+        };
+        let committed = if waits { self.commit(id).await } else { Ok(()) };
+        let mut state = self.state();
+        let checked = state.check(handle);
+        if checked.is_err() {
+            state.unreported.remove(&id);
         }
-        self.state().check(handle).map(drop)
+        committed.and(checked).map(drop)
     }
 
     /// Ends an open file. No program waits for this.
@@ -140,8 +152,9 @@ impl State {
         node.handles += 1;
         node.writers += usize::from(awaits_close);
         let losses = node.losses.0;
+        let ahead = ReadAhead::default();
         self.handles
-            .insert(handle, Handle { node: id, purpose, awaits_close, losses, ahead: ReadAhead::default() });
+            .insert(handle, Handle { node: id, purpose, awaits_close, losses, is_at_risk: false, ahead });
         Ok(handle)
     }
 

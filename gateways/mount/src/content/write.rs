@@ -35,6 +35,18 @@ impl FileSystem {
         position: Position,
         data: Bytes,
     ) -> Result<()> {
+        let id = self.write_to_draft(handle, position, data).await?;
+        let is_at_risk =
+            self.state().handles.get_mut(&handle).is_some_and(|it| std::mem::take(&mut it.is_at_risk));
+        if is_at_risk { self.commit(id).await } else { Ok(()) }
+    }
+
+    async fn write_to_draft(
+        self: &Arc<Self>,
+        handle: HandleId,
+        position: Position,
+        data: Bytes,
+    ) -> Result<NodeId> {
         let (Position::At(offset) | Position::End(offset)) = position;
         let (id, end) = (self.state().check(handle)?, offset.saturating_add(data.len() as u64));
         check_size(end)?;
@@ -58,7 +70,7 @@ impl FileSystem {
             state.node(id)?.staging += 1;
             self.detach(async move |fs| fs.stage(evictions, id, first, chunks).await);
         }
-        Ok(())
+        Ok(id)
     }
 
     /// Makes a file at least this long. That reserves no space.

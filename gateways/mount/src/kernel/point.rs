@@ -20,7 +20,10 @@ impl MountPoint {
     /// Fails if nothing can be mounted there. Changes nothing, so a dead mount goes on protecting the folder of a standby.
     pub fn check(given: &Path) -> Result<MountPoint, Error> {
         fs::File::options().read(true).write(true).open("/dev/fuse").map_err(Error::NoFuse)?;
-        let failed = |error| Error::System(given.to_owned(), error);
+        let failed = |error: io::Error| match error.kind() {
+            io::ErrorKind::NotFound => Error::Missing(given.to_owned()),
+            _ => Error::System(given.to_owned(), error),
+        };
         // With a slash at its end, the path would be followed into a dead mount.
         let point = MountPoint(given.components().collect::<PathBuf>().canonicalize().map_err(failed)?);
         if point.is_dead() {

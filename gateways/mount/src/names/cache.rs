@@ -312,6 +312,7 @@ mod tests {
                     cache.advance(Feed {
                         cursor: at(index),
                         changes: random.random_bool(0.95).then(|| log.clone()),
+                        exclusive_folders: Vec::new(),
                     });
                     for (path, known) in PATHS.iter().filter_map(|path| Some((path, cache.get(path)?))) {
                         assert_eq!(

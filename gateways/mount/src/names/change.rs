@@ -53,7 +53,7 @@ impl FileSystem {
         new: New,
         purpose: Purpose,
     ) -> Result<(Attributes, HandleId)> {
-        let id = if self.is_exclusive() {
+        let id = if self.is_exclusive() && !self.is_at_risk(name.parent).await {
             self.create_delayed(&name, &new).await?
         } else {
             let (file, _paths) =
@@ -207,11 +207,11 @@ impl FileSystem {
 
     /// The name in the store.
     fn full(&self, name: &Name, kind: FileType) -> Result<String> {
-        match self.child(name.parent, &name.part)? {
-            path if kind.is_dir() => Ok(path::folder(&path)),
-            path if path::is_top(&path) => Err(Errno::PERM),
-            path => Ok(path),
+        if kind.is_dir() {
+            return Ok(path::folder(&self.child(name.parent, &name.part)?));
         }
+        let is_beside_buckets = self.with_node(name.parent, |parent| parent.path.is_empty())?;
+        if is_beside_buckets { Err(Errno::PERM) } else { self.child(name.parent, &name.part) }
     }
 
     async fn node_at(&self, name: &Name) -> Result<Option<NodeId>> {

@@ -134,12 +134,15 @@ impl State {
     }
 
     /// Takes in the changes that a request has brought, which was sent at `asked`.
-    pub(super) fn follow(&mut self, feed: Feed, asked: Instant) {
+    pub(super) fn follow(&mut self, mut feed: Feed, asked: Instant) {
         if self.cache.cursor().is_some_and(|cursor| cursor.epoch != feed.cursor.epoch) {
             // A recovered cluster may have older versions than those that were seen.
             self.nodes.values_mut().for_each(|node| (node.entry.version, node.named) = (0, 0));
         }
-        self.validated = self.validated.max(Some(asked));
+        if self.validated <= Some(asked) {
+            self.validated = Some(asked);
+            self.exclusive_folders = std::mem::take(&mut feed.exclusive_folders);
+        }
         let changes = self.cache.advance(feed);
         let (mut written, mut parts) = (HashMap::new(), HashSet::new());
         for change in &changes {

@@ -4,6 +4,10 @@ use gossamer_testbed::{Need, lacks};
 
 use super::lab::Lab;
 
+fn path(script: &str) -> String {
+    format!("{}/tests/it/lan/mount/{script}", env!("CARGO_MANIFEST_DIR"))
+}
+
 /// Runs a script of this folder on a host without a node. Its mounts are in its own namespace.
 fn run(script: &str) {
     if lacks(&[Need::Fuse, Need::Program("python3")]) {
@@ -13,8 +17,8 @@ fn run(script: &str) {
     let clients = lab.found("h1", "lab");
     clients.up(&["h2", "h3"]);
     clients.wait_voters("h4", 3);
-    let script = format!("{}/tests/it/lan/mount/{script}", env!("CARGO_MANIFEST_DIR"));
-    lab.run("h4", &["env", &format!("GOSSAMER_TOKEN={}", clients.token), "python3", "-B", &script]).ok();
+    lab.run("h4", &["env", &format!("GOSSAMER_TOKEN={}", clients.token), "python3", "-B", &path(script)])
+        .ok();
 }
 
 /// Two mounts and the command line see the same files.
@@ -33,4 +37,14 @@ fn fencing() {
 #[test]
 fn like_a_disk() {
     run("like_a_disk.py");
+}
+
+/// A write that the cluster refuses fails in a call whose result programs look at.
+#[test]
+fn refusals() {
+    if lacks(&[Need::Fuse, Need::Program("python3")]) {
+        return;
+    }
+    let Some(lab) = Lab::start(1) else { return };
+    lab.run("h1", &["python3", "-B", &path("refusals.py")]).ok();
 }
