@@ -65,7 +65,7 @@ pub(crate) enum Command {
     Sync(Sync),
     /// Use a folder of the store as a file system
     #[command(
-        after_help = "Examples:\n  gossamer mount photos/ ~/photos         (until Ctrl-C or umount)\n  \
+        after_help = "Examples:\n  mkdir ~/photos && gossamer mount photos/ ~/photos   (until Ctrl-C or umount)\n  \
         gossamer mount --exclusive apps/notes/ /srv/notes -- notes-server\n  \
         sudo gossamer mount --service --allow-other photos/ /mnt/photos\n\n\
         Run the second line on two machines: one runs the program, and the other takes over when that one dies.\n\
@@ -303,7 +303,8 @@ pub(crate) enum Command {
         (afterwards, on all of them)\n  gossamer up --service          (the same, now and at every boot)\n\n\
         The first machine prints the line for the others. With --token, `up` only joins; it never creates a cluster. \
         The machines find each other by broadcast; across routers, set --queue ADDR.\n\
-        Ports: TCP 4068 (queue server), 4069 (page, metrics), 4168 and 4169 (node); UDP 8888 (discovery)."
+        Ports: TCP 4068 (queue server), 4069 (page, metrics), 4070 (S3), 4168 and 4169 (node), 8883 (MQTT); \
+        UDP 5353 (name), 8888 (discovery)."
     )]
     Up(Box<Up>),
     /// Stand in for `minio server`, with its options and variables

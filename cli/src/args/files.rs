@@ -184,7 +184,7 @@ pub(crate) struct Stat {
 #[derive(Args, Debug)]
 #[group(skip)]
 pub(crate) struct Cp {
-    /// Files to copy or move, then the new name or, with a slash at the end, the target folder
+    /// The files, then the new name or, with a slash at the end, the target folder
     #[arg(value_name = "NAME", required = true, num_args = 2..)]
     pub(crate) names: Vec<String>,
     /// Include folders and everything in them

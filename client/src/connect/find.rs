@@ -49,7 +49,9 @@ pub async fn find(
     let found = match tokio::time::timeout(SEARCH_NOTICE_DELAY, &mut search).await {
         Ok(found) => found,
         Err(_) => {
-            progress.waiting(&format!("no machine of cluster {} answers on this network", token.name()));
+            let is_heard = refusals.iter().any(|refusal| refusal.refusing_cluster() == Some(token.name()));
+            let what = if is_heard { "lets this client in" } else { "answers on this network" };
+            progress.waiting(&format!("no machine of cluster {} {what}", token.name()));
             search.await
         }
     };

@@ -344,7 +344,14 @@ impl QueueServers {
     /// The failure to report when no queue server answers, with the reason for each. Searches for others first, if that may help.
     pub(crate) fn no_server_failure(&self, refusals: &[String]) -> BoxFuture<'_, Failure> {
         // If every configured queue server refused the connection, waiting does not help.
-        let is_refused = self.configured().iter().all(|server| self.refusal(&server.addr).is_some());
+        let configured = self.configured();
+        let is_refused = configured.iter().all(|server| self.refusal(&server.addr).is_some());
+        let mut refusals = refusals.to_vec();
+        if is_refused {
+            // The machines of one cluster refuse for the same reason.
+            refusals
+                .dedup_by_key(|why| configured.iter().fold(why.clone(), |why, it| why.replace(&it.addr, "")));
+        }
         let why = refusals.join("; ");
         Box::pin(async move {
             if is_refused {

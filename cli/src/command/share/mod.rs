@@ -89,10 +89,11 @@ fn name(args: &Share) -> Result<String, Failure> {
     if is_plain(&name) && !["global", "globals", "homes", "printers"].contains(&name.as_str()) {
         return Ok(name);
     }
-    Err(Failure::new(
-        USAGE,
-        format!("a share cannot be called {name:?}; choose a --name of letters, digits and ._-"),
-    ))
+    let why = match folder.is_empty() && args.name.is_none() {
+        true => "a share of all buckets needs a name".to_owned(),
+        false => format!("a share cannot be called {name:?}"),
+    };
+    Err(Failure::new(USAGE, format!("{why}; choose a --name of letters, digits and ._-")))
 }
 
 /// Whether nothing in a name has a meaning in a path, as an option, or for Samba.
