@@ -72,7 +72,12 @@ impl Mishap {
             Mishap::Unmount => server.disk.rename(Path::new(PATHS[0]), Path::new(UNMOUNTED_PATH))?,
             Mishap::Drain => {
                 let mut editor = Editor::open(&server.world, Path::new("/node"))?;
-                editor.drain(Path::new(PATHS[0]))?;
+                let path = Path::new(PATHS[0]);
+                // The folder may have been set back to the time of an earlier drain.
+                if let Err(DiskError::Unlisted(_)) = editor.drain(path) {
+                    editor.add(&server.world, path, b"simulated")?;
+                }
+                editor.drain(path)?;
                 editor.save()?;
             }
         }
