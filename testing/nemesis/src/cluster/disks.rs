@@ -23,9 +23,9 @@ const OF_OTHER_SERVERS: [&str; 3] = ["leaves", "names", "topics-journal"];
 
 /// Whether a node may carry on after a failed sync of this file or folder. That holds for the catalogue, which the node can rebuild from
 /// its other files and whose store (sled) carries on after a failed sync. It also holds for files that are soon written again, and for the
-/// data folder itself, which contains them.
+/// folders of node and queue server, which contain them.
 pub fn may_carry_on(file: &Path) -> bool {
-    let is_data_folder = file.file_name().is_none_or(|name| name == "data");
+    let is_data_folder = file.file_name().is_none_or(|name| name == "data" || name == "queue-server");
     let is_of_other_server =
         file.file_stem().is_some_and(|stem| OF_OTHER_SERVERS.iter().any(|name| stem == *name));
     is_data_folder
