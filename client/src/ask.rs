@@ -20,6 +20,11 @@ pub(crate) struct NodeAnswer {
     pub(crate) node: u64,
 }
 
+/// Whether the task has been carried out. After any other answer, the caller may go on under the name of a new operation.
+fn is_conclusive(answered: &Result<NodeAnswer, Failure>) -> bool {
+    answered.as_ref().is_ok_and(|answer| !matches!(answer.kind, outcome::Kind::Missing(_)))
+}
+
 impl Client {
     /// The retry budget of one operation. `doing` names the operation in messages to the user.
     pub(crate) fn budget<'a>(&'a self, progress: &'a dyn Progress, doing: String) -> RetryBudget<'a> {
@@ -90,14 +95,14 @@ impl Client {
             tokio::spawn(async move {
                 let mut uncertain = false;
                 let answered = client.attempt(queue, &task, time_left, &mut uncertain, &[]).await;
-                answered.is_ok() || uncertain
+                is_conclusive(&answered) || uncertain
             })
         });
         let mut uncertain = false;
         let attempt = self.attempt(queue, task, time_left, &mut uncertain, exclude);
         let answered = budget.explaining(attempt).await;
         budget.uncertain |= uncertain;
-        if answered.is_err()
+        if !is_conclusive(&answered)
             && let Some(copy) = copy
         {
             // The network may have delivered only the copy.
