@@ -19,6 +19,7 @@ use turmoil::{Builder, Sim};
 
 use crate::coverage::{Counter, Coverage};
 use crate::durable::{CheckInput, DurabilityChecker, check_copies};
+use crate::faults::chunk_disks::DiskLoss;
 use crate::faults::lasting::LastingFault;
 use crate::faults::members::Removals;
 use crate::faults::nemesis::{Nemesis, SimulatedCluster};
@@ -200,7 +201,7 @@ struct Run<'a> {
     counter: Counter,
     durable: DurabilityChecker,
     /// Until when a fault may keep a chunk disk from a host. Two such faults may leave the host without room.
-    disk_out_until: BTreeMap<(String, &'static str), Duration>,
+    disk_out_until: BTreeMap<(String, DiskLoss), Duration>,
     /// What each disk used after the last step.
     used_bytes: Vec<u64>,
     set_time: &'a mut dyn FnMut(Duration),

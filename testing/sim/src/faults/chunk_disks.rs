@@ -33,6 +33,20 @@ pub enum Mishap {
     Drain,
 }
 
+/// Why a host may lack one of its chunk disks. Equal values stand for the same disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum DiskLoss {
+    /// The first disk is not at its path.
+    Unmounted,
+    /// The first disk is leaving.
+    Drained,
+    /// A sync fails on any disk that is in use, so the next such fault may hit the other disk before this one is back.
+    FailedSync {
+        /// When the fault ends.
+        until: Duration,
+    },
+}
+
 /// Draws the faults of a run's chunk disks.
 pub fn plan(mut random: SmallRng, setup: &Setup) -> Vec<PlannedFault> {
     let mut all = setup.node_hosts();

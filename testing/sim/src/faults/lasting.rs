@@ -86,7 +86,8 @@ impl LastingFault {
             progress::check_admits(client, self.seed).await?;
             sleep(STAY_DURATION).await;
             let nodes = client.describe().await?.nodes;
-            let has_left = |node: NodeReport| node.term > leader.term;
+            // The last report of a removed node may name a term in which it campaigned alone.
+            let has_left = |node: NodeReport| leader.voters.contains(&node.id) && node.term > leader.term;
             ensure!(!nodes.into_iter().filter_map(|node| node.report).any(has_left), "{name}: another term");
         } else {
             progress::check_resumes(client, self.seed).await?;

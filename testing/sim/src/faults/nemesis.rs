@@ -9,7 +9,7 @@ use gossamer_world::Files;
 use gossamer_world::memory::Memory;
 use turmoil::Sim;
 
-use super::chunk_disks::Mishap;
+use super::chunk_disks::{DiskLoss, Mishap};
 use super::members::Removals;
 use super::plan::{LANES, Plan, victim};
 use super::{Fault, PlannedFault};
@@ -100,14 +100,18 @@ impl Nemesis {
         self.lanes.iter().flat_map(|lane| &lane.active).any(|active| matches!(active.fault, Fault::Full(_)))
     }
 
-    /// The faults that may take one chunk disk from a host now, as pairs of host and name.
-    pub fn chunk_disk_faults(&self) -> impl Iterator<Item = (String, &'static str)> {
-        self.active_faults().flat_map(|active| match &active.fault {
-            Fault::ChunkDisk(hosts, mishap) => {
-                hosts.iter().map(|host| (host.clone(), mishap.name())).collect()
-            }
-            Fault::FailSync(host, _) => vec![(host.clone(), "fault: failing sync")],
-            _ => Vec::new(),
+    /// The faults that may take one chunk disk from a host now, each with that host.
+    pub fn chunk_disk_faults(&self) -> impl Iterator<Item = (String, DiskLoss)> {
+        self.active_faults().flat_map(|active| {
+            let failed_sync = DiskLoss::FailedSync { until: active.until };
+            let (hosts, loss) = match &active.fault {
+                Fault::ChunkDisk(hosts, Mishap::Unmount) => (hosts.as_slice(), DiskLoss::Unmounted),
+                Fault::ChunkDisk(hosts, Mishap::Drain) => (hosts.as_slice(), DiskLoss::Drained),
+                Fault::ChunkDisk(hosts, Mishap::FailSync) => (hosts.as_slice(), failed_sync),
+                Fault::FailSync(host, _) => (std::slice::from_ref(host), failed_sync),
+                _ => (&[][..], failed_sync),
+            };
+            hosts.iter().map(move |host| (host.clone(), loss))
         })
     }
 
