@@ -1,10 +1,11 @@
 """A machine of its own that fills up, and then goes away: no write is lost without an error, and the mounts end."""
 
+import errno
 import os
 import subprocess
 from pathlib import Path
 
-from mounts import begin, gossamer, mount, wait
+from mounts import begin, errno_of, gossamer, mount, wait
 
 
 def sh(line: str) -> int:
@@ -25,10 +26,21 @@ def in_the_folder_of_another() -> None:
     assert owner.wait(30) == 0
 
 
+def while_the_disk_fills() -> None:
+    """The exit repeats a loss that nobody could foresee, even if a call has reported it."""
+    owner = mount("try/app/", "x", "--exclusive")
+    late = os.open("x/late", os.O_WRONLY | os.O_CREAT)
+    os.write(late, os.urandom(100_000))
+    leave_free(100)
+    wait(lambda: not os.statvfs("x").f_bavail)
+    assert errno_of(os.fsync, late) == errno_of(os.close, late) == errno.ENOSPC
+    owner.terminate()
+    assert owner.wait(30) != 0 and "not everything that was written could be stored" in Path("x.log").read_text()
+
+
 def on_a_full_disk() -> None:
     owner = mount("try/app/", "x", "--exclusive")
     Path("source").write_bytes(os.urandom(3 << 20))
-    leave_free(100)
     wait(lambda: not os.statvfs("x").f_bavail and not os.statvfs("b").f_bavail)
     assert sh("mv source x/") == 1 and Path("source").exists()
     assert sh("echo lost >>b/first") == 1 and gossamer("cat", "try/first") == b"first"
@@ -45,6 +57,7 @@ os.environ["GOSSAMER_TOKEN"] = Path("disk/data/token").read_text().strip()
 begin()
 shared, _ = mount("try/", "a"), mount("try/", "b")
 in_the_folder_of_another()
+while_the_disk_fills()
 on_a_full_disk()
 machine.kill()
 assert sh("umount a") == 0 and shared.wait(30) == 0
