@@ -26,7 +26,6 @@ mod cause;
 mod command;
 mod copier;
 mod epilogue;
-mod experimental;
 mod failure;
 mod failures;
 mod fstab;

@@ -6,7 +6,6 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 
 use super::number;
-use crate::experimental::IS_HIDDEN;
 
 #[derive(Args, Debug)]
 pub(crate) struct Status {
@@ -207,7 +206,7 @@ pub(crate) enum ConfigAction {
         /// unsets an address or key
         value: String,
         /// Do not ask before the number of copies is lowered
-        #[arg(long, hide = IS_HIDDEN)]
+        #[arg(long)]
         yes: bool,
     },
 }

@@ -5,8 +5,6 @@ use gossamer_machine::provision::{Space, Wishes};
 use gossamer_proto::typed;
 
 use super::number;
-use crate::experimental::{self, IS_HIDDEN};
-use crate::failure::Failure;
 
 /// Longest name of a zone.
 const ZONE_BYTES: usize = 32;
@@ -15,26 +13,23 @@ const ZONE_BYTES: usize = 32;
 #[derive(Args, Debug, Clone, Default)]
 pub(crate) struct Provision {
     /// Vote, but store large files only while another machine is down; the data folder remembers it
-    #[arg(long, hide = IS_HIDDEN)]
+    #[arg(long)]
     arbiter: bool,
     /// Stop being an arbiter
-    #[arg(long, conflicts_with = "arbiter", hide = IS_HIDDEN)]
+    #[arg(long, conflicts_with = "arbiter")]
     no_arbiter: bool,
     /// Machines that may fail together, or `none`; with `copies N`, copies go to different zones
-    #[arg(long, value_name = "NAME", value_parser = zone, hide = IS_HIDDEN)]
+    #[arg(long, value_name = "NAME", value_parser = zone)]
     zone: Option<String>,
     /// Most that large files take here, or `auto`; with `copies N`, or on an arbiter
-    #[arg(long, value_name = "SIZE", value_parser = space, hide = IS_HIDDEN)]
+    #[arg(long, value_name = "SIZE", value_parser = space)]
     space: Option<Space>,
 }
 
 impl Provision {
-    pub(crate) fn wishes(&self) -> Result<Wishes, Failure> {
-        if self.arbiter {
-            experimental::allow("--arbiter")?;
-        }
+    pub(crate) fn wishes(&self) -> Wishes {
         let arbiter = (self.arbiter || self.no_arbiter).then_some(self.arbiter);
-        Ok(Wishes { arbiter, zone: self.zone.clone(), space: self.space })
+        Wishes { arbiter, zone: self.zone.clone(), space: self.space }
     }
 }
 

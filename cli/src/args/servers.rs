@@ -10,7 +10,6 @@ use gossamer_proto::typed::{is_blank, is_quote};
 
 use super::copies::{DrainNode, Provision};
 use super::{Mqtt, number};
-use crate::experimental::IS_HIDDEN;
 
 #[derive(Args, Debug)]
 pub(crate) struct Up {
@@ -185,7 +184,7 @@ pub(crate) enum NodeAction {
         The node's data folder cannot join again; with an empty one and `gossamer up --token ...` the machine joins as a new node.")]
     Remove(RemoveNode),
     /// Move the large files of a node to the others, and wait until it has none; with `copies N`
-    #[command(after_help = "Example:\n  gossamer node drain pc3 && gossamer node remove pc3", hide = IS_HIDDEN)]
+    #[command(after_help = "Example:\n  gossamer node drain pc3 && gossamer node remove pc3")]
     Drain(DrainNode),
 }
 

@@ -14,8 +14,8 @@ use tokio::time::{Instant, sleep};
 use super::{client, nodes};
 use crate::args::{Common, DrainNode};
 use crate::failure::{FAILED, Failure, UNAVAILABLE};
+use crate::question;
 use crate::show::{self, size, tell};
-use crate::{experimental, question};
 
 /// The word for `copies 0`.
 pub(super) const ALL: &str = "all";
@@ -37,7 +37,6 @@ pub(super) fn parse(value: &str) -> Result<u64, String> {
     if value == ALL {
         return Ok(0);
     }
-    experimental::allow("a number of copies").map_err(|failure| failure.message)?;
     value.parse().ok().filter(|copies| *copies > 0).ok_or_else(|| SettingError::Copies.to_string())
 }
 

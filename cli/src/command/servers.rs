@@ -26,7 +26,7 @@ pub(super) async fn node(common: &Common, node: Node) -> Result<(), Failure> {
         },
         advertise: node.advertise,
         hold_level: node.rise.hold_level,
-        provision: node.provision.wishes()?,
+        provision: node.provision.wishes(),
         tuning: tuning(&node.tuning),
         ..config(common, Role::Node, here::data_folder(node.dir)?)?
     };

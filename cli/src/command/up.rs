@@ -55,7 +55,7 @@ pub(super) fn config(common: &Common, up: &Up, dir: PathBuf) -> Result<Config, F
         certificate: certificate(&up.certified)?,
         plain: up.mqtt.plain,
         hold_level: up.rise.hold_level,
-        provision: up.provision.wishes()?,
+        provision: up.provision.wishes(),
         tuning: servers::tuning(&up.tuning),
         ..servers::config(common, Role::Up, dir)?
     })

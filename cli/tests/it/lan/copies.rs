@@ -48,15 +48,13 @@ impl<'lab> Spread<'lab> {
             "--token",
             &self.clients.token,
         ];
-        self.lab.spawn(host, "up", &[&up[..], &words(options)].concat(), &[("GOSSAMER_EXPERIMENTAL", "1")]);
+        self.lab.spawn(host, "up", &[&up[..], &words(options)].concat(), &[]);
     }
 
     /// Runs a line of shell in the client's folder. `g` is the program.
     #[track_caller]
     fn sh(&self, line: &str) -> CommandResult {
-        let script = format!(
-            r#"cd "$1"; export GOSSAMER_TOKEN="$2" GOSSAMER_EXPERIMENTAL=1; g() {{ gossamer "$@"; }}; {line}"#
-        );
+        let script = format!(r#"cd "$1"; export GOSSAMER_TOKEN="$2"; g() {{ gossamer "$@"; }}; {line}"#);
         self.lab.run(
             CLIENT,
             &["sh", "-ec", &script, "sh", self.lab.path(CLIENT).to_str().unwrap(), &self.clients.token],
@@ -165,7 +163,6 @@ fn two_copies_on_uneven_machines() {
     let mut cluster =
         Spread::start(&lab, &["--space 160MiB", "--space 80MiB", "--space 80MiB", in_cellar, in_cellar]);
     cluster.put(6);
-    cluster.clients.run(CLIENT, &words("config set copies 2 --yes")).fails(2, "GOSSAMER_EXPERIMENTAL");
     cluster.sh("g config set copies 2").fails(2, "--yes");
     cluster.sh("g config set copies 6 --yes").fails(6, "the cluster has 5");
     cluster.sh("g config set copies 2 --yes; g config set rebuild-after 3s").ok();

@@ -53,8 +53,8 @@ impl Cluster {
                 [&["gossamer", "node", "--insecure"], &place[..]].concat()
             }
         };
-        let program = match self.plan.spread.arbiter && host == Host(self.plan.nodes) {
-            true => [&["env", "GOSSAMER_EXPERIMENTAL=1"], &program[..], &["--arbiter"]].concat(),
+        let program = match self.is_arbiter(host) {
+            true => [&program[..], &["--arbiter"]].concat(),
             false => program,
         };
         let common = ["--dir", &dir, "-v", "--reserve", &reserve];

@@ -147,6 +147,11 @@ impl Cluster {
         Ok(())
     }
 
+    /// Whether this host runs the arbiter.
+    pub fn is_arbiter(&self, host: Host) -> bool {
+        self.plan.spread.arbiter && host == Host(self.plan.nodes)
+    }
+
     /// The hosts of the original nodes.
     pub fn first_nodes(&self) -> Vec<Host> {
         (1..=self.plan.nodes).map(Host).collect()

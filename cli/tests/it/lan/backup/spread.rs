@@ -27,18 +27,7 @@ fn more_than_one_machine_holds() {
     clients.wait_voters("h1", 1);
     ["h2", "h3"].into_iter().for_each(join);
     clients.wait_voters("h1", 3);
-    let set = [
-        "env",
-        "GOSSAMER_EXPERIMENTAL=1",
-        "gossamer",
-        "config",
-        "set",
-        "copies",
-        "2",
-        "--yes",
-        "--token",
-        &clients.token,
-    ];
+    let set = ["gossamer", "config", "set", "copies", "2", "--yes", "--token", &clients.token];
     lab.run("h1", &set).ok();
     (0..FILES).for_each(|seed| clients.put("h1", &format!("big/{seed}"), seed, FILE_BYTES));
     clients.put("h1", "small/a", 1, 100);

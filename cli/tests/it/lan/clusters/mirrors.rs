@@ -129,7 +129,7 @@ fn from_a_cluster_with_two_copies() {
     let Some(lab) = Lab::start(7) else { return };
     let world = World::start(&lab, "redis", &["alpha", "beta"], 3);
     let alpha = &world.clusters[0];
-    let gossamer = ["env", "GOSSAMER_EXPERIMENTAL=1", "gossamer", "--token", &alpha.token];
+    let gossamer = ["gossamer", "--token", &alpha.token];
     lab.run(&world.client, &[&gossamer[..], &["config", "set", "copies", "2", "--yes"]].concat()).ok();
     alpha.put(&world.client, "photos/film", 1, 20 * MIB);
     wait("each node to lack some chunks", || {
