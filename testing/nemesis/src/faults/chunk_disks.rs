@@ -23,7 +23,8 @@ impl Injector<'_> {
         // Every chunk is written on the leader, so a fault of its disks takes effect.
         let Some((host, _)) = self.roles().filter(|_| is_calm) else { return Ok(None) };
         let disks = self.cluster.chunk_disks(host);
-        if disks.is_empty() {
+        // An arbiter leads only until it has handed over.
+        if disks.is_empty() || self.cluster.is_arbiter(host) {
             return Ok(None);
         }
         let syncs: Vec<u64> = disks.iter().map(|disk| disk.events().syncs).collect();
