@@ -9,7 +9,7 @@ use gossamer_proto::limits::RPC;
 use gossamer_proto::v1::peer_client::PeerClient;
 use gossamer_proto::v1::{self, Code, outcome};
 use gossamer_world::known_bug::{self, KnownBug};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::Lead;
@@ -25,6 +25,9 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// quarter longer, up to [`CHECK_INTERVAL`]. So the level of a new cluster rises before other nodes join, or soon after. Otherwise, a node
 /// that joins and is lost would keep the level from rising until it is removed.
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
+
+/// Pause before a node that has not saved a decision is asked again.
+const ASK_AGAIN_PAUSE: Duration = Duration::from_millis(100);
 
 /// Checks until shutdown.
 pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
@@ -184,11 +187,17 @@ async fn ask(lead: &Lead, node: u64, wish: Wish) -> SaveOutcome {
             SaveOutcome::Failed
         };
     }
-    let Some(channel) = lead.peers.channel(node) else { return SaveOutcome::Failed };
-    let mut client = PeerClient::with_interceptor(channel, lead.peers.target(node));
-    match timeout(RPC, client.level(v1::LevelRequest { wish: wish.name().to_owned() })).await {
-        Ok(Ok(_)) => SaveOutcome::Saved,
-        Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => SaveOutcome::Older,
-        Ok(Err(_)) | Err(_) => SaveOutcome::Failed,
-    }
+    // A decision often follows the restart of the last upgraded machine at once, before there is a new connection to it.
+    let asking = async {
+        loop {
+            let Some(channel) = lead.peers.channel(node) else { return SaveOutcome::Failed };
+            let mut client = PeerClient::with_interceptor(channel, lead.peers.target(node));
+            match client.level(v1::LevelRequest { wish: wish.name().to_owned() }).await {
+                Ok(_) => return SaveOutcome::Saved,
+                Err(status) if status.code() == tonic::Code::Unimplemented => return SaveOutcome::Older,
+                Err(_) => sleep(ASK_AGAIN_PAUSE).await,
+            }
+        }
+    };
+    timeout(RPC, asking).await.unwrap_or(SaveOutcome::Failed)
 }
