@@ -5,6 +5,7 @@ mod expiring;
 mod handshake_turns;
 mod pending_slots;
 
+use std::future::pending;
 use std::io;
 use std::net::SocketAddr;
 use std::pin::pin;
@@ -40,6 +41,9 @@ const TOO_MANY_FILES: i32 = 24;
 const TOO_MANY_FILES_IN_SYSTEM: i32 = 23;
 /// How long an alert stays after connections were last kept out. Until then, the operator may not have got in either.
 const ALERT_TIME: Duration = Duration::from_secs(15);
+
+/// A handshake that has waited for so long is not begun, because its client would give up before the end.
+const MAX_HANDSHAKE_WAIT: Duration = CONNECT.checked_div(2).expect("the divisor is not zero");
 
 /// Why a process cannot listen on an address.
 #[derive(Debug, thiserror::Error)]
@@ -223,9 +227,17 @@ async fn prove(
 ) -> Option<Accepted> {
     let addr = accepted.from.addr;
     let proof = pin!(proof::accept(accepted.stream, &trust, guests.as_ref(), &plain, &*random));
-    // Without a token there is no handshake.
+    let arrived = Instant::now();
     let proven = async {
-        if matches!(trust, Trust::Cluster(_)) { turns.run(addr.ip(), proof).await } else { proof.await }
+        // Without a token there is no handshake.
+        if !matches!(trust, Trust::Cluster(_)) {
+            return proof.await;
+        }
+        let unless_late = async {
+            // The connection is not closed yet: the client would take that for a server that cannot encrypt, and come back at once.
+            if arrived.elapsed() > MAX_HANDSHAKE_WAIT { pending().await } else { proof.await }
+        };
+        turns.run(addr.ip(), unless_late).await
     };
     match tokio::time::timeout(CONNECT, proven).await {
         Ok(Ok(Proven { stream, by, protocol, key, lacks_encryption, token })) => {

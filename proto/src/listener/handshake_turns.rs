@@ -4,6 +4,8 @@
 //! # Invariants
 //! - Other tasks wait for at most [`HANDSHAKES`] steps of handshakes, and [`HANDSHAKES_OF_ONE`] of them come from one network.
 //! - A handshake that waits for the other side holds no turn.
+//! - Handshakes begin in a line of their own, so that one which has begun does not wait behind all that have not. Otherwise a crowd would
+//!   get through all steps together, and miss its deadlines together.
 //!
 //! # What it does not guarantee
 //! - That processor time is left over. A flood may use all that other tasks do not need.
@@ -24,14 +26,26 @@ use crate::limits::{HANDSHAKES, HANDSHAKES_OF_ONE};
 pub(crate) struct HandshakeTurns(Arc<Turns>);
 
 struct Turns {
-    all: Semaphore,
+    all: Lines,
     /// The turns of each network that has a handshake in progress, and the number of these handshakes.
-    networks: Mutex<BTreeMap<IpAddr, (Arc<Semaphore>, usize)>>,
+    networks: Mutex<BTreeMap<IpAddr, (Arc<Lines>, usize)>>,
+}
+
+struct Lines {
+    /// A first step passes this line before it waits in the other.
+    first_steps: Semaphore,
+    steps: Semaphore,
+}
+
+impl Lines {
+    fn new(turns: usize) -> Self {
+        Lines { first_steps: Semaphore::new(turns), steps: Semaphore::new(turns) }
+    }
 }
 
 impl Default for HandshakeTurns {
     fn default() -> Self {
-        HandshakeTurns(Arc::new(Turns { all: Semaphore::new(HANDSHAKES), networks: Mutex::default() }))
+        HandshakeTurns(Arc::new(Turns { all: Lines::new(HANDSHAKES), networks: Mutex::default() }))
     }
 }
 
@@ -42,8 +56,10 @@ impl HandshakeTurns {
         // The task is also woken for its turns, so the handshake needs a waker of its own.
         let woken = Arc::new(Woken(Notify::new()));
         let waker = Waker::from(woken.clone());
+        let mut first =
+            Some((network.turns.first_steps.acquire().await, self.0.all.first_steps.acquire().await));
         loop {
-            let turn = (network.turns.acquire().await, self.0.all.acquire().await);
+            let turn = (network.turns.steps.acquire().await, self.0.all.steps.acquire().await, first.take());
             let step = handshake.as_mut().poll(&mut Context::from_waker(&waker));
             // The turn lasts until the other tasks have run.
             tokio::task::yield_now().await;
@@ -57,7 +73,7 @@ impl HandshakeTurns {
 }
 
 impl Turns {
-    fn networks(&self) -> MutexGuard<'_, BTreeMap<IpAddr, (Arc<Semaphore>, usize)>> {
+    fn networks(&self) -> MutexGuard<'_, BTreeMap<IpAddr, (Arc<Lines>, usize)>> {
         self.networks.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -66,14 +82,14 @@ impl Turns {
 struct NetworkTurns<'a> {
     of_all: &'a Turns,
     network: IpAddr,
-    turns: Arc<Semaphore>,
+    turns: Arc<Lines>,
 }
 
 impl<'a> NetworkTurns<'a> {
     fn new(of_all: &'a Turns, network: IpAddr) -> Self {
         let mut networks = of_all.networks();
         let (turns, handshakes) =
-            networks.entry(network).or_insert_with(|| (Arc::new(Semaphore::new(HANDSHAKES_OF_ONE)), 0));
+            networks.entry(network).or_insert_with(|| (Arc::new(Lines::new(HANDSHAKES_OF_ONE)), 0));
         *handshakes += 1;
         NetworkTurns { of_all, network, turns: turns.clone() }
     }
@@ -144,5 +160,26 @@ mod tests {
         }
         flood.join_all().await;
         assert!(turns.0.networks().is_empty());
+    }
+
+    /// Of 500 handshakes that arrive together, the first ones end before many have begun.
+    #[tokio::test]
+    async fn begun_ones_end_first() {
+        let (turns, begun, mut crowd) =
+            (HandshakeTurns::default(), Arc::new(AtomicUsize::new(0)), JoinSet::new());
+        for number in 0..500 {
+            let (turns, begun) = (turns.clone(), begun.clone());
+            let three_steps = async move {
+                let before = begun.fetch_add(1, Relaxed);
+                yield_now().await;
+                yield_now().await;
+                begun.load(Relaxed) - before
+            };
+            crowd.spawn(async move {
+                turns.run(IpAddr::from([10, 0, 0, (number % 50) as u8]), three_steps).await
+            });
+        }
+        let overtaken = crowd.join_all().await.into_iter().max().unwrap();
+        assert!(overtaken <= 4 * HANDSHAKES, "{overtaken} handshakes began during one");
     }
 }
