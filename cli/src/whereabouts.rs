@@ -129,8 +129,10 @@ async fn on_this_machine(common: &Common) -> Result<ClusterAccess, Failure> {
     };
     let heard = discovery::census(discovery::Config::new(World::real(), None), CENSUS_TIMEOUT).await;
     if !heard.is_empty() {
-        let mut lines = vec!["on this network there are".to_owned()];
-        lines.extend(clusters(&heard).iter().map(|heard| format!("  {heard}")));
+        let clusters = clusters(&heard);
+        let mut lines =
+            vec![format!("on this network there {}", if clusters.len() == 1 { "is" } else { "are" })];
+        lines.extend(clusters.iter().map(|heard| format!("  {heard}")));
         lines.push(
             "Choose one by its token: `gossamer login`, --token-file FILE or GOSSAMER_TOKEN; `gossamer token` on one of its machines prints it"
                 .to_owned(),
