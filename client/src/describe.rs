@@ -26,7 +26,8 @@ const OTHER_SERVERS_TIMEOUT: Duration = Duration::from_millis(250);
 const SURVEY_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long queue servers have to say why the cluster does not answer. The user should see the reason within two seconds.
 const CAUSE_TIMEOUT: Duration = Duration::from_millis(600);
-/// For so long, only the queue server in use is asked. If the cluster is merely busy, connections to the others would add to its load.
+/// For so long, only the queue server in use is asked; if it is alive, until it answers. If the cluster is merely busy, connections to the
+/// others would add to its load.
 const HEAD_START: Duration = Duration::from_millis(300);
 /// After all queue servers were silent, the others are left alone for so long: they may have more handshakes than they can finish.
 const SILENCE_BACKOFF: Duration = Duration::from_secs(5);
@@ -100,7 +101,7 @@ impl Client {
     }
 
     /// The epoch of the cluster that this client uses, if known: after a recovery there may be two clusters. If an epoch is set, the client
-    /// uses the other cluster only if this one does not answer.
+    /// uses the other cluster only if this one does not answer, and the other has not seen it with a leader for 90 s.
     pub fn epoch(&self) -> &watch::Sender<Option<u64>> {
         self.0.queue_servers.epoch()
     }
@@ -177,10 +178,10 @@ impl Client {
         let queue_servers = &self.0.queue_servers;
         let deadline = Instant::now() + CAUSE_TIMEOUT;
         let asks_all = silent_at.is_none_or(|at| at.elapsed() >= SILENCE_BACKOFF);
-        let asked = queue_servers.standby_clients().take(if asks_all { usize::MAX } else { 1 });
-        let asked = asked.enumerate().map(|(at, (addr, mut client))| async move {
-            if at > 0 {
-                sleep(HEAD_START).await;
+        let mut unasked = queue_servers.standby_clients().take(if asks_all { usize::MAX } else { 1 });
+        let ask = |(addr, mut client): (String, DoorClient<TargetedChannel>), delay: Duration| async move {
+            if !delay.is_zero() {
+                sleep(delay).await;
             }
             match timeout_at(deadline, client.describe(DescribeRequest::default())).await {
                 Ok(Ok(description)) => Ok(description.into_inner()),
@@ -190,14 +191,21 @@ impl Client {
                 // The queue server may be gone, or behind a slow link on which this request waits behind other data.
                 Err(_) => Err(Some(format!("no answer so far from the queue server at {addr}"))),
             }
-        });
+        };
         let (mut described, mut refusals) = (Vec::new(), Vec::new());
-        let mut answers: FuturesOrdered<_> = asked.collect();
+        let mut answers: FuturesOrdered<_> =
+            unasked.next().map(|in_use| ask(in_use, Duration::ZERO)).into_iter().collect();
+        if !queue_servers.is_current_alive() {
+            answers.extend(unasked.by_ref().map(|other| ask(other, HEAD_START)));
+        }
         while let Some(answer) = answers.next().await {
             match answer {
                 Ok(description) if Outage::of(&description).is_none() => return None,
                 Ok(description) => described.push(description),
                 Err(refusal) => refusals.extend(refusal),
+            }
+            if Instant::now() < deadline {
+                answers.extend(unasked.by_ref().map(|other| ask(other, Duration::ZERO)));
             }
         }
         if asks_all && described.is_empty() && Instant::now() >= deadline {

@@ -31,7 +31,7 @@ use crate::v1::{Code, Failure};
 use gossamer_world::network::BoxFuture;
 use gossamer_world::{Stream, World};
 
-pub use target::{CLUSTER_HEADER, EPOCH_HEADER, Expect, TARGET_HEADER, Target};
+pub use target::{CLUSTER_HEADER, EPOCH_BESIDE_HEADER, EPOCH_HEADER, Expect, TARGET_HEADER, Target};
 
 /// A body of the data plane.
 pub type Body = UnsyncBoxBody<Bytes, io::Error>;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use gossamer_proto::channel::EPOCH_HEADER;
+use gossamer_proto::channel::{EPOCH_BESIDE_HEADER, EPOCH_HEADER};
 use gossamer_proto::limits::{BEAT, MESSAGE_BYTES, QUEUE_BYTES, REQUEST_BYTES};
 use gossamer_proto::listener::Origin;
 use gossamer_proto::rights::{ANONYMOUS, GUESTS, MEMBER};
@@ -94,6 +94,9 @@ impl Door for ClientService {
         let mut response = Response::new(answers);
         let epoch = self.0.founding.cluster().map_or(0, |cluster| cluster.epoch);
         response.metadata_mut().insert(EPOCH_HEADER, epoch.into());
+        for epoch in self.0.refused_members.led_epochs(Instant::now()) {
+            response.metadata_mut().append(EPOCH_BESIDE_HEADER, epoch.into());
+        }
         Ok(response)
     }
 }

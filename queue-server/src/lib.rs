@@ -74,7 +74,7 @@ use crate::machine_names::RememberedNames;
 use crate::node_service::NodeService;
 use crate::probe::{Prober, Verdicts};
 use crate::queue::Queue;
-use crate::recent::RecentAddresses;
+use crate::recent::Recent;
 use crate::recoveries::Recoveries;
 use crate::refused_members::RefusedMembers;
 use crate::server::Server;
@@ -157,7 +157,7 @@ async fn open_and_serve(
         recoveries,
         referrals: supervisor::Referrals::default(),
         refused_members: RefusedMembers::new(config.leaders_beside),
-        unencrypted: RecentAddresses::new(UNENCRYPTED_WARNING_TIME),
+        unencrypted: Recent::new(UNENCRYPTED_WARNING_TIME),
         is_node_starting: config.is_node_starting,
         starting: starting::StartingNodes::default(),
         insecure: config.insecure,

@@ -1,38 +1,38 @@
-//! Remembers a few addresses for some time, to list them in descriptions.
+//! Remembers a few addresses or epochs for some time, to tell them to clients.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// Maximum number of addresses that are remembered. The oldest is dropped first.
-pub(crate) const MAX_ADDRESSES: usize = 16;
+/// Maximum number of values that are remembered. The oldest is dropped first.
+pub(crate) const MAX_RECENT: usize = 16;
 
-/// Recently seen addresses.
-pub(crate) struct RecentAddresses {
+/// Recently seen values.
+pub(crate) struct Recent<T> {
     remembered: Duration,
-    seen: Mutex<Vec<(String, Instant)>>,
+    seen: Mutex<Vec<(T, Instant)>>,
 }
 
-impl RecentAddresses {
-    /// Each address is `remembered` for this long after it was last seen.
+impl<T: Clone + PartialEq> Recent<T> {
+    /// Each value is `remembered` for this long after it was last seen.
     pub(crate) fn new(remembered: Duration) -> Self {
-        RecentAddresses { remembered, seen: Mutex::default() }
+        Recent { remembered, seen: Mutex::default() }
     }
 
-    pub(crate) fn saw(&self, addr: String, now: Instant) {
+    pub(crate) fn saw(&self, value: T, now: Instant) {
         let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
-        seen.retain(|(other, _)| *other != addr);
-        if seen.len() == MAX_ADDRESSES {
+        seen.retain(|(other, _)| *other != value);
+        if seen.len() == MAX_RECENT {
             seen.remove(0);
         }
-        seen.push((addr, now));
+        seen.push((value, now));
     }
 
-    pub(crate) fn addresses(&self, now: Instant) -> Vec<String> {
+    pub(crate) fn values(&self, now: Instant) -> Vec<T> {
         let seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
         let lately = seen.iter().filter(|(_, at)| now.saturating_duration_since(*at) < self.remembered);
-        lately.map(|(addr, _)| addr.clone()).collect()
+        lately.map(|(value, _)| value.clone()).collect()
     }
 }
 
@@ -44,14 +44,14 @@ mod tests {
     #[test]
     fn bounded_in_time_and_number() {
         let (remembered, now) = (Duration::from_secs(10), Instant::now());
-        let recent = RecentAddresses::new(remembered);
+        let recent = Recent::new(remembered);
         for (addr, at) in [("a", now), ("b", now), ("a", now + remembered / 2)] {
             recent.saw(addr.to_owned(), at);
         }
-        assert_eq!(recent.addresses(now + remembered / 2), ["b", "a"]);
-        assert_eq!(recent.addresses(now + remembered), ["a"]);
-        let others: Vec<String> = (0..MAX_ADDRESSES).map(|number| number.to_string()).collect();
+        assert_eq!(recent.values(now + remembered / 2), ["b", "a"]);
+        assert_eq!(recent.values(now + remembered), ["a"]);
+        let others: Vec<String> = (0..MAX_RECENT).map(|number| number.to_string()).collect();
         others.iter().for_each(|addr| recent.saw(addr.clone(), now + remembered));
-        assert_eq!(recent.addresses(now + remembered), others);
+        assert_eq!(recent.values(now + remembered), others);
     }
 }

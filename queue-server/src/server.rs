@@ -25,7 +25,7 @@ use crate::http::Pages;
 use crate::machine_names::RememberedNames;
 use crate::probe::Verdicts;
 use crate::queue::{ClientId, Queue, Submission};
-use crate::recent::RecentAddresses;
+use crate::recent::Recent;
 use crate::recoveries::Recoveries;
 use crate::refused_members::RefusedMembers;
 use crate::starting::StartingNodes;
@@ -46,7 +46,7 @@ pub(crate) struct Server {
     /// By what this server recognizes members and clients.
     pub(crate) trust: Trust,
     /// Clients that have a token, but do not encrypt.
-    pub(crate) unencrypted: RecentAddresses,
+    pub(crate) unencrypted: Recent<String>,
     pub(crate) starting: StartingNodes,
     /// Whether a node in the same process is starting.
     pub(crate) is_node_starting: Arc<dyn Fn() -> bool + Send + Sync>,
@@ -102,7 +102,7 @@ impl Server {
             alerts: reported_alerts(&self.world.alerts),
             leaders_beside: self.refused_members.leaders(),
             apart: self.refused_members.queue_servers(Instant::now()),
-            unencrypted_clients: self.unencrypted.addresses(Instant::now()),
+            unencrypted_clients: self.unencrypted.values(Instant::now()),
         }
     }
 

@@ -156,6 +156,11 @@ impl QueueServers {
         })
     }
 
+    /// Whether the queue server in use is known to be alive, however slowly it answers.
+    pub(crate) fn is_current_alive(&self) -> bool {
+        self.in_order().next().is_some_and(|server| server.is_alive())
+    }
+
     fn in_order(&self) -> impl Iterator<Item = Arc<Server>> {
         // Read before the list: the list only grows, so the position stays valid.
         let current = self.current.load(Ordering::Relaxed);
@@ -292,7 +297,8 @@ impl QueueServers {
     }
 
     /// A live stream and the position of its queue server: the one in use, or else the first that answers. If a recovery has left two
-    /// clusters, a queue server of the other cluster is used only if none of the preferred cluster answers.
+    /// clusters, a queue server of the other cluster is used only if none of the preferred cluster answers, and that has had no leader
+    /// lately.
     async fn stream(&self) -> Result<(usize, Arc<Stream>), Failure> {
         let first = self.current.load(Ordering::Relaxed);
         let (servers, mut refusals, mut beside) = (self.servers(), Vec::new(), None);
@@ -333,12 +339,22 @@ impl QueueServers {
                 Err(_) => {}
             }
         }
-        if let Some((at, stream)) = beside {
-            self.epoch.send_replace(stream.epoch);
-            self.switch(first, at);
-            return Ok((at, stream));
+        let Some((at, stream)) = beside else { return Err(self.no_server_failure(&refusals).await) };
+        if self.epoch.borrow().is_some_and(|preferred| stream.epochs_beside.contains(&preferred)) {
+            // The next attempt opens a new stream, and so learns whether that still holds.
+            self.disconnect(at);
+            let why = format!(
+                "two clusters have this token, and the one that was used last does not answer; the other is at {}",
+                servers[at].addr
+            );
+            return Err(self
+                .search_for_others()
+                .await
+                .unwrap_or_else(|| Failure::new(Code::Unavailable, why)));
         }
-        Err(self.no_server_failure(&refusals).await)
+        self.epoch.send_replace(stream.epoch);
+        self.switch(first, at);
+        Ok((at, stream))
     }
 
     /// The failure to report when no queue server answers, with the reason for each. Searches for others first, if that may help.

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use gossamer_proto::channel::EPOCH_HEADER;
+use gossamer_proto::channel::{EPOCH_BESIDE_HEADER, EPOCH_HEADER};
 use gossamer_proto::limits::{CONNECT, RPC};
 use gossamer_proto::v1::door_client::DoorClient;
 use gossamer_proto::v1::{Answer, Code, Failure, Request};
@@ -51,6 +51,8 @@ pub(super) struct Stream {
     ids: AtomicU64,
     /// The epoch of its cluster; None if the queue server has an older program.
     pub(super) epoch: Option<u64>,
+    /// The epochs in which other clusters with the same token had recently had a leader when the stream was opened.
+    pub(super) epochs_beside: Vec<u64>,
 }
 
 /// Where to deliver each expected answer, by request id; `None` once the stream has broken.
@@ -90,6 +92,11 @@ impl Server {
         }
     }
 
+    /// Whether a stream is open. Its connection ends within a second if the queue server falls silent.
+    pub(super) fn is_alive(&self) -> bool {
+        self.link.try_lock().is_ok_and(|link| link.stream.as_ref().is_some_and(|stream| stream.is_live()))
+    }
+
     /// Opens a stream on the standby connection.
     pub(super) async fn standby_stream(&self) -> Result<Arc<Stream>, String> {
         self.open(self.standby.clone()).await
@@ -101,12 +108,15 @@ impl Server {
             .await
             .map_err(|_| format!("the queue server at {} does not answer", self.addr))?
             .map_err(|status| format!("no queue server at {} ({})", self.addr, status.message()))?;
-        let epoch = answers.metadata().get(EPOCH_HEADER);
-        let epoch = epoch.and_then(|epoch| epoch.to_str().ok()?.parse().ok());
+        let epochs = |header: &str| -> Vec<u64> {
+            let values = answers.metadata().get_all(header);
+            values.iter().filter_map(|epoch| epoch.to_str().ok()?.parse().ok()).collect()
+        };
+        let (epoch, epochs_beside) = (epochs(EPOCH_HEADER).pop(), epochs(EPOCH_BESIDE_HEADER));
         let waiting = Arc::new(Mutex::new(Some(BTreeMap::new())));
         let outcomes = Arc::new(AtomicU64::new(0));
         tokio::spawn(deliver(answers.into_inner(), waiting.clone(), outcomes.clone()));
-        Ok(Arc::new(Stream { requests, waiting, outcomes, ids: AtomicU64::new(1), epoch }))
+        Ok(Arc::new(Stream { requests, waiting, outcomes, ids: AtomicU64::new(1), epoch, epochs_beside }))
     }
 }
 

@@ -26,6 +26,8 @@ pub const CLUSTER_HEADER: &str = "gossamer-cluster";
 pub const TARGET_HEADER: &str = "gossamer-target";
 /// The header that carries [`Target::epoch`] in a call, and the queue server's epoch in its answer to a client that submits tasks.
 pub const EPOCH_HEADER: &str = "gossamer-epoch";
+/// The header of that answer that carries an epoch in which another cluster with this token has lately had a leader, once for each.
+pub const EPOCH_BESIDE_HEADER: &str = "gossamer-epoch-beside";
 
 impl Interceptor for Target {
     fn call(&mut self, mut request: tonic::Request<()>) -> Result<tonic::Request<()>, Status> {

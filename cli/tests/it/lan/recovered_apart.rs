@@ -54,6 +54,11 @@ fn majority_goes_on() {
                     .then_some(())
             });
             lab.power_cycle(&["h1", "h2"]);
+            // Only the recovered machine answers now, also to a search.
+            lab.call(&["unmute", "h3"]);
+            let away = clients.run("h4", &["stat", "apart/before", "--timeout", "4s"]).exit(5);
+            assert!(away.stderr.contains("two clusters have this token"), "{}", away.stderr);
+            lab.call(&["mute", "h3"]);
             clients.up(&["h1", "h2"]);
         }
     }
