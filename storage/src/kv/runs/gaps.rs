@@ -1,7 +1,11 @@
 //! Remembers long stretches of tombstones that scans have crossed, so that the next scans jump over them. A deleted folder leaves such a
 //! stretch, and in a large catalogue it is not worth a merge.
+//!
+//! # Invariants
+//! - No key in a gap has a value, and no two gaps overlap. Merges and further tombstones leave a gap as it is.
 
 use std::collections::BTreeMap;
+use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
@@ -12,10 +16,10 @@ use crate::kv::backend::{BackendError, after};
 /// Number of successive tombstones after which a scan asks for a gap, and by which it must go on to note one. A jump reads a block of
 /// each run, which takes about as long as skipping these.
 const MIN_GAP_TOMBSTONES: usize = 64;
-/// Maximum number of gaps.
+/// With so many gaps, all are forgotten.
 const MAX_GAPS: usize = 1024;
 
-/// Ranges of keys that have only tombstones: the first key of each, by its last one. Valid until the runs change.
+/// Ranges of keys without a value: the first key of each, by the key before which it ends.
 #[derive(Default)]
 pub(super) struct Gaps(Mutex<BTreeMap<Bytes, Bytes>>);
 
@@ -26,7 +30,7 @@ impl Gaps {
         rows: &mut MergedRuns<'_>,
         to: &[u8],
     ) -> Result<Option<(Bytes, Bytes)>, BackendError> {
-        let (mut tombstones, mut first, mut last) = (0, None, Bytes::new());
+        let (mut tombstones, mut first, mut last) = (0_usize, None, Bytes::new());
         let found = loop {
             match rows.next()?.filter(|(key, _)| key[..] < *to) {
                 None => break None,
@@ -35,36 +39,54 @@ impl Gaps {
             }
             first.get_or_insert_with(|| last.clone());
             tombstones += 1;
-            if tombstones == MIN_GAP_TOMBSTONES
+            if tombstones.is_multiple_of(MIN_GAP_TOMBSTONES)
                 && let Some(end) = self.end_of(&last)
             {
-                rows.seek(&after(&end))?;
+                rows.seek(&end)?;
             }
         };
         if let Some(first) = first.filter(|_| tombstones >= 2 * MIN_GAP_TOMBSTONES) {
-            self.note(&first, &last);
+            // Copied, because the key would keep its block in memory.
+            self.note(Bytes::copy_from_slice(&first), after(&last));
         }
         Ok(found)
     }
 
-    /// Returns the last key of a gap that contains `key`.
+    /// Returns the end of a gap that contains `key`.
     fn end_of(&self, key: &Bytes) -> Option<Bytes> {
         let gaps = self.locked();
-        gaps.range::<Bytes, _>(key..).next().filter(|(_, first)| *first <= key).map(|(last, _)| last.clone())
+        let next = gaps.range::<Bytes, _>((Excluded(key), Unbounded)).next();
+        next.filter(|(_, first)| *first <= key).map(|(end, _)| end.clone())
     }
 
-    fn note(&self, first: &[u8], last: &[u8]) {
+    /// Notes a gap, and joins it with those that it touches.
+    fn note(&self, mut first: Bytes, mut end: Bytes) {
         let mut gaps = self.locked();
-        // Copied, because the keys would keep their blocks in memory.
-        let (first, last) = (Bytes::copy_from_slice(first), Bytes::copy_from_slice(last));
-        gaps.retain(|end, _| !(&first..=&last).contains(&end));
-        if gaps.len() < MAX_GAPS {
-            gaps.insert(last, first);
+        for (its_end, its_first) in
+            gaps.extract_if(first.clone().., |_, its_first| *its_first <= end).collect::<Vec<_>>()
+        {
+            (first, end) = (first.min(its_first), end.max(its_end));
         }
+        if gaps.len() >= MAX_GAPS {
+            gaps.clear();
+        }
+        gaps.insert(end, first);
     }
 
-    pub(super) fn clear(&self) {
-        self.locked().clear();
+    /// Takes the sorted keys that have just got a value. Of a gap with such keys, the parts before the first and after the last remain.
+    pub(super) fn fill(&self, keys: &[Bytes]) {
+        let mut gaps = self.locked();
+        for (end, first) in std::mem::take(&mut *gaps) {
+            let position = |bound: &Bytes| keys.partition_point(|key| key < bound);
+            let inside = &keys[position(&first)..position(&end)];
+            if let (Some(lowest), Some(highest)) = (inside.first(), inside.last()) {
+                let parts = [(Bytes::copy_from_slice(lowest), first), (end, after(highest))];
+                let room = MAX_GAPS.saturating_sub(gaps.len());
+                gaps.extend(parts.into_iter().filter(|(end, first)| first < end).take(room));
+            } else {
+                gaps.insert(end, first);
+            }
+        }
     }
 
     fn locked(&self) -> MutexGuard<'_, BTreeMap<Bytes, Bytes>> {

@@ -161,8 +161,9 @@ impl Runs {
         to.add(row, &*self.below)
     }
 
-    /// Writes the last blocks of a run, and replaces the runs in the range `former` with it.
-    fn replace(&self, former: Range<usize>, writer: Writer) -> Result<(), BackendError> {
+    /// Writes the last blocks of a run, and replaces the runs in the range `former` with it. `stored` are the sorted keys to which
+    /// it gives a new value.
+    fn replace(&self, former: Range<usize>, writer: Writer, stored: &[Bytes]) -> Result<(), BackendError> {
         let (run, mut blocks) = writer.finish(&*self.below)?;
         let new = Some(run).filter(|run| run.rows > 0);
         let mut list = BytesMut::new();
@@ -177,7 +178,7 @@ impl Runs {
         self.below.write(blocks)?;
         let mut runs = self.runs.write().unwrap_or_else(PoisonError::into_inner);
         runs.splice(former, new);
-        self.gaps.clear();
+        self.gaps.fill(stored);
         Ok(())
     }
 
@@ -226,7 +227,7 @@ impl Runs {
 
     fn end_merge(&self, work: &mut PendingWork) -> Result<(), BackendError> {
         let Some(merge) = work.merge.take() else { return Ok(()) };
-        self.replace(merge.older..merge.older + merge.runs.len(), merge.into)?;
+        self.replace(merge.older..merge.older + merge.runs.len(), merge.into, &[])?;
         work.former.extend(merge.runs);
         Ok(())
     }
@@ -276,12 +277,14 @@ impl Backend for Runs {
         let mut run = Writer::new(work.next, rows.len());
         work.next += 1;
         let bytes: usize = rows.iter().map(packed::length).sum();
+        let stored: Vec<_> =
+            rows.iter().filter(|(_, value)| value.is_some()).map(|(key, _)| key.clone()).collect();
         let end = {
             let older = self.runs();
             rows.into_iter().try_for_each(|row| self.add(row, &older, &mut run))?;
             older.len()
         };
-        self.replace(end..end, run)?;
+        self.replace(end..end, run, &stored)?;
         self.merge(&mut work)?;
         self.remove(&mut work, MIN_REMOVED_BLOCKS.max(REMOVALS_PER_NEW_BLOCK * writer::blocks(bytes)))
     }

@@ -105,7 +105,7 @@ fn tombstones_among_old_records() {
     assert!((0..6000).any(is_merged));
 }
 
-/// Only the first scan reads the blocks of a deleted folder. A row that is written there later is found.
+/// Only the first scan reads the blocks of a deleted folder, even while the deletion goes on. A row that is written there later is found.
 #[test]
 fn gaps() {
     let below = Arc::<Memory>::default();
@@ -118,9 +118,32 @@ fn gaps() {
     let (at, block) = below.scan(&block_key(2, &key(5000)), b"\xff", 1).unwrap().remove(0);
     below.write(vec![(at.clone(), Some(block.slice(1..)))]).unwrap();
     assert_eq!(second(), key(10_000), "the damaged block is not read");
+    runs.write([numbered(b'f', 10_000..10_200, None), numbered(b'w', 0..1, Some(""))].concat()).unwrap();
+    assert_eq!([second(), second()], [key(10_200), key(10_200)]);
     below.write(vec![(at, Some(block))]).unwrap();
     runs.write(numbered(b'f', 5000..5001, Some(""))).unwrap();
     assert_eq!([second(), second()], [key(5000), key(5000)]);
+}
+
+/// While long ranges are removed and short ones written, no scan jumps over a value.
+#[test]
+fn gaps_hide_nothing() {
+    let random = &mut SmallRng::seed_from_u64(2);
+    let (runs, model) = (open(Arc::<Memory>::default()), Memory::default());
+    let write = |batch: Batch| {
+        model.write(batch.clone()).unwrap();
+        runs.write(batch).unwrap();
+    };
+    // These rows keep the tombstones from being merged away.
+    write([b'a', b'b', b'c'].map(|kind| numbered(kind, 0..u16::MAX, Some(""))).concat());
+    write(numbered(b'f', 0..3000, Some("")));
+    for _ in 0..600 {
+        let [removed, stored, from] = [(); 3].map(|()| random.random_range(0..3000));
+        let stored = stored..stored + random.random_range(0..3);
+        write([numbered(b'f', removed..removed + 400, None), numbered(b'f', stored, Some(""))].concat());
+        let from = numbered(b'f', from..from + 1, None).remove(0).0;
+        assert_eq!(runs.scan(&from, b"g", 5).unwrap(), model.scan(&from, b"g", 5).unwrap());
+    }
 }
 
 /// On a full disk nothing is merged, and nothing is lost. Once there is room again, runs are merged as usual.
