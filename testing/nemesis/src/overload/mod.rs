@@ -17,14 +17,14 @@ use crate::cluster::{Cluster, WAIT_TIMEOUT};
 use phase::{Crowd, Phase};
 pub use work::Work;
 
-const STEP_TIME: Duration = Duration::from_secs(1);
+const STEP_TIME: Duration = Duration::from_secs(2);
 const FIRST_CLIENTS: usize = 4;
 const MAX_STEPS: usize = 11;
 /// The fewest clients that reach this share of the best rate saturate the cluster.
 const SATURATED_SHARE: f64 = 0.9;
 /// The share of the best rate that an overloaded cluster has to keep.
 const OVERLOADED_SHARE: f64 = 0.7;
-/// The cluster is normal again when it is healthy, and the clients that saturated it have this share of their former rate.
+/// The cluster is normal again when it is healthy, and the clients of the best rate have this share of it.
 const NORMAL_SHARE: f64 = 0.8;
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_REFUSAL_TIME: Duration = Duration::from_secs(2);
@@ -37,6 +37,9 @@ pub struct Settings {
     /// How many times as many clients as saturate the cluster
     #[arg(long, default_value_t = 10)]
     times: usize,
+    /// So many clients instead, to compare two programs
+    #[arg(long, conflicts_with = "times")]
+    clients: Option<usize>,
     /// How long they work
     #[arg(long, default_value_t = 10)]
     seconds: u64,
@@ -51,13 +54,18 @@ pub fn run(cluster: &Cluster, work: Work, settings: Settings) -> anyhow::Result<
     let term = || watch.until("a leader", WAIT_TIMEOUT, |seen| Some(seen.report(seen.leader()?)?.term));
     let first_term = term()?;
 
-    let (saturated, best_rate) = saturate(&mut crowd)?;
-    let clients = (saturated.clients * settings.times).max(work.min_clients());
+    let (saturation, lasts) = (saturate(&mut crowd)?, Duration::from_secs(settings.seconds));
+    // The best of the short steps is one that no Raft snapshot or merge has hit, so no number of clients keeps its rate for long.
+    let best = crowd.work(saturation.best_clients, lasts)?;
+    println!("{best}: the best rate");
+    best.check_failures()?;
+    let multiple = (saturation.fewest_clients * settings.times).max(work.min_clients());
+    let clients = settings.clients.unwrap_or(multiple);
     // The further clients all connect at once, and that counts against the rate.
-    let overloaded = crowd.work(clients, Duration::from_secs(settings.seconds))?;
-    let share = overloaded.rate() / best_rate;
+    let overloaded = crowd.work(clients, lasts)?;
+    let share = overloaded.rate() / best.rate();
     println!("{overloaded}: {share:.2} of the best rate");
-    let recovery = recover(cluster, &mut crowd, &saturated)?;
+    let recovery = recover(cluster, &mut crowd, &best)?;
     println!("  normal after {recovery:.1?}");
 
     ensure!(term()? == first_term, "there was an election");
@@ -69,8 +77,14 @@ pub fn run(cluster: &Cluster, work: Work, settings: Settings) -> anyhow::Result<
     Ok(())
 }
 
-/// Doubles the clients until two doublings have gained nothing. Returns the phase that saturated the cluster, and the best rate.
-fn saturate(crowd: &mut Crowd) -> anyhow::Result<(Phase, f64)> {
+/// How many clients saturate a cluster.
+struct Saturation {
+    fewest_clients: usize,
+    best_clients: usize,
+}
+
+/// Doubles the clients until two doublings have gained nothing.
+fn saturate(crowd: &mut Crowd) -> anyhow::Result<Saturation> {
     let mut phases = Vec::new();
     for step in 0..MAX_STEPS {
         let clients = FIRST_CLIENTS << step;
@@ -80,10 +94,11 @@ fn saturate(crowd: &mut Crowd) -> anyhow::Result<(Phase, f64)> {
         println!("{phase}");
         phase.check_failures()?;
         phases.push(phase);
-        let best_rate = phases.iter().map(Phase::rate).fold(0.0, f64::max);
-        let saturated = phases.iter().position(|phase| phase.rate() >= SATURATED_SHARE * best_rate);
+        let best =
+            phases.iter().max_by(|one, other| one.rate().total_cmp(&other.rate())).context("no phase")?;
+        let saturated = phases.iter().position(|phase| phase.rate() >= SATURATED_SHARE * best.rate());
         if let Some(saturated) = saturated.filter(|saturated| saturated + 2 <= step) {
-            return Ok((phases.swap_remove(saturated), best_rate));
+            return Ok(Saturation { fewest_clients: phases[saturated].clients, best_clients: best.clients });
         }
     }
     anyhow::bail!("the cluster was never saturated")
