@@ -8,7 +8,9 @@ use super::backend::{BackendError, Row, after};
 pub(super) type Rows = Vec<(Bytes, Bytes)>;
 
 /// Number of rows requested from the store at once after writes have hidden some of them.
-const PAGE_ROWS: usize = 16;
+const MIN_PAGE_ROWS: usize = 16;
+/// Further pages double up to this number of rows. Each is a search in all runs, and a mass deletion hides tens of thousands of rows.
+const MAX_PAGE_ROWS: usize = 1024;
 
 /// Returns at most `limit` rows with from <= key < to. `page` returns rows from a key on: as many rows of the store as
 /// requested, merged with the writes up to [`page_end`].
@@ -24,7 +26,7 @@ pub(super) fn scan(
     while rows.len() < limit && from[..] < *to {
         let (merged, end) = page(&from, asked)?;
         rows.extend(merged);
-        (from, asked) = (end, limit.max(PAGE_ROWS));
+        (from, asked) = (end, limit.max(asked.saturating_mul(2).clamp(MIN_PAGE_ROWS, MAX_PAGE_ROWS)));
     }
     rows.truncate(limit);
     Ok(rows)
@@ -58,4 +60,27 @@ pub(super) fn merged(page: Rows, asked: usize, writes: impl Iterator<Item = Row>
     }
     rows.extend(page);
     rows
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The one row behind 50,000 hidden ones is found with few pages.
+    #[test]
+    fn many_hidden_rows() {
+        let key = |number: u16| Bytes::copy_from_slice(&number.to_be_bytes());
+        let stored: Rows = (0..=50_000).map(|number| (key(number), Bytes::new())).collect();
+        let mut pages = 0;
+        let found = scan(b"", b"\xff", 1, |from, asked| {
+            pages += 1;
+            let first = stored.partition_point(|(key, _)| key[..] < *from);
+            let page: Rows = stored[first..].iter().take(asked).cloned().collect();
+            let end = page_end(&page, asked, b"\xff");
+            let removed = page.iter().filter(|row| row.0 < key(50_000)).map(|row| (row.0.clone(), None));
+            Ok((merged(page.clone(), asked, removed), end))
+        });
+        assert_eq!(found.unwrap(), stored[50_000..]);
+        assert!(pages < 60, "{pages} pages");
+    }
 }
