@@ -22,6 +22,9 @@ pub(super) struct History {
     /// Whether the cluster's level has all this. `None` if no node has reported.
     #[serde(skip)]
     is_available: Option<bool>,
+    /// Without a leader, no setting can be changed.
+    #[serde(skip)]
+    has_leader: bool,
     #[serde(skip)]
     now_ms: u64,
 }
@@ -51,7 +54,7 @@ struct Kept {
 }
 
 impl History {
-    pub(super) fn of(report: Option<&NodeReport>) -> History {
+    pub(super) fn of(report: Option<&NodeReport>, leader: Option<u64>) -> History {
         let history = report.and_then(|report| report.history).unwrap_or_default();
         let retained = history.retained.unwrap_or_default();
         let [undo, snapshots, versions] =
@@ -70,6 +73,7 @@ impl History {
             snapshots: Kept { count: history.snapshots, bytes: snapshots.bytes },
             versions: Kept { count: versions.records, bytes: versions.bytes },
             is_available: report.map(|report| report.history.is_some()),
+            has_leader: leader.is_some(),
             now_ms: report.map_or(0, |report| report.unix_ms),
         }
     }
@@ -88,6 +92,7 @@ impl History {
         let Undo { keep_ms, since_ms, bytes, own_buckets, .. } = self.undo;
         let undo = match (self.is_available, since_ms) {
             (None, _) => return Vec::new(),
+            _ if keep_ms == 0 && own_buckets == 0 && !self.has_leader => "off".to_owned(),
             (Some(false), _) => format!("off; at level 3, {TURN_ON}"),
             _ if keep_ms == 0 && own_buckets == 0 => format!("off; {TURN_ON}"),
             _ if keep_ms == 0 => format!("only in {}; {}", buckets(own_buckets), up_to(bytes)),

@@ -224,7 +224,7 @@ impl Status {
             lag: live.iter().map(|report| log_index.saturating_sub(report.applied_index)).max().unwrap_or(0),
             files: best.map_or(0, |report| report.files),
             stored_bytes: live.iter().map(|report| report.stored_bytes).max().unwrap_or(0),
-            history: History::of(best),
+            history: History::of(best, health.leader),
             space: best.and_then(|best| best.spread.as_ref()).map(Space::of),
             backups: JobStatus::all(description).iter().map(JobRow::of).collect(),
             disk_free_bytes: fullest.map_or(0, |report| report.disk_free_bytes),

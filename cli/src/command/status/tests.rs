@@ -118,6 +118,8 @@ fn first_lines() {
 fn without_majority() {
     let mut lab = cluster(9);
     report(&mut lab, 1).leading = false;
+    // The level was about to rise.
+    (report(&mut lab, 4).knows, report(&mut lab, 4).agrees) = (3, 3);
     for at in [0, 1, 2, 5, 6, 7] {
         lab.nodes[at].connected = false;
     }
@@ -129,6 +131,7 @@ fn without_majority() {
         let lines: Vec<String> =
             lines(&status, false).iter().map(|line| anstream::adapter::strip_str(line).to_string()).collect();
         assert!(lines.len() <= 23 && lines.iter().all(|line| line.chars().count() <= 80), "{lines:#?}");
+        assert!(!lines.concat().contains("config set"), "{lines:#?}");
         said.push((lines[..3].concat(), status.outage));
     }
     let waiting = "  waiting   reads and writes: start them again, one is enough to go on, or";

@@ -12,8 +12,11 @@ pub fn cluster_level(live: &[&NodeReport]) -> u32 {
     live.iter().map(|report| report.level).fold(level::FIRST, u32::max)
 }
 
-/// What keeps the cluster from the next level.
+/// What keeps the cluster from the next level. Without a leader, that is the outage.
 pub(super) fn waits(description: &Description, state: &ClusterState<'_>) -> Vec<Concern> {
+    if !state.has_leader {
+        return Vec::new();
+    }
     let reports = description.nodes.iter().filter_map(|node| node.report.as_ref());
     let reports: BTreeMap<u64, &NodeReport> = reports.map(|report| (report.id, report)).collect();
     let holds = |id: &u64| reports.get(id).is_some_and(|report| report.holds_level);
