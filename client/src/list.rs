@@ -1,8 +1,10 @@
 //! Lists files in the order of their names.
 
+use gossamer_proto::hash::Hash;
+use gossamer_proto::level;
 use gossamer_proto::limits::LIST_PAGE;
 use gossamer_proto::name::{self, NameError};
-use gossamer_proto::v1::List;
+use gossamer_proto::v1::{List, Listed};
 
 use crate::kind::Kind;
 use crate::mount::is_symlink;
@@ -36,6 +38,23 @@ pub(crate) struct ListedName {
     pub(crate) is_symlink: bool,
 }
 
+impl ListedName {
+    fn of(mut listed: Listed) -> Option<Self> {
+        if listed.is_group && listed.version == 0 {
+            listed.blake3 = Hash::join(&[Hash::of(b"")]);
+        }
+        Some(ListedName { is_symlink: is_symlink(&listed), info: Info::of_listed(listed)? })
+    }
+}
+
+/// How far a listing goes into the folders under its prefix.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Depth {
+    All,
+    /// The cluster may leave out what is in them. A folder without a record is then listed with the version 0.
+    OneLevel,
+}
+
 impl Client {
     /// Lists up to `limit` (at most 1000) files and folders whose full names begin with `prefix` and come after `after` (exclusive), and
     /// says whether there are more. The list includes every change acknowledged before the call. If changes are made while the list is put
@@ -46,7 +65,7 @@ impl Client {
         after: &str,
         limit: usize,
     ) -> Result<(Vec<Info>, bool), ListError> {
-        let (names, more) = self.list_names(prefix, after, limit).await?;
+        let (names, more) = self.list_names(prefix, after, limit, Depth::All).await?;
         Ok((names.into_iter().map(|name| name.info).collect(), more))
     }
 
@@ -55,15 +74,24 @@ impl Client {
         prefix: &str,
         after: &str,
         limit: usize,
+        depth: Depth,
     ) -> Result<(Vec<ListedName>, bool), ListError> {
         name::check_prefix(prefix)?;
         let mut budget = self.budget(&*self.0.progress, format!("list {prefix:?}"));
         let (prefix, after, limit) = (prefix.to_owned(), after.to_owned(), limit.min(LIST_PAGE) as u32);
         let list = List { prefix, after, limit, ..List::default() };
-        let (files, more) = self.list_in_view(list, &mut budget).await?;
-        let convert =
-            |listed| Some(ListedName { is_symlink: is_symlink(&listed), info: Info::of_listed(listed)? });
-        let files: Option<Vec<_>> = files.into_iter().map(convert).collect();
+        let mut grouped = None;
+        if depth == Depth::OneLevel && !(level::FIRST..level::MOUNTS).contains(&self.level()) {
+            let list = List { delimiter: "/".to_owned(), ..list.clone() };
+            // Release 0.2.0 leaves out the records of folders. Only an answer tells whether it may be in the cluster.
+            grouped = Some(self.list_in_view(list, &mut budget).await?)
+                .filter(|(files, _)| self.has_mounts() || !files.iter().any(|listed| listed.is_group));
+        }
+        let (files, more) = match grouped {
+            Some(page) => page,
+            None => self.list_in_view(list, &mut budget).await?,
+        };
+        let files: Option<Vec<_>> = files.into_iter().map(ListedName::of).collect();
         Ok((files.ok_or_else(|| budget.nonsense("a hash is not 32 bytes long"))?, more))
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use gossamer_proto::limits::LIST_PAGE;
 use tokio::task::JoinHandle;
 
-use crate::list::ListedName;
+use crate::list::{Depth, ListedName};
 use crate::{AskError, Client, Info, ListError};
 
 /// A page, and whether there are more.
@@ -16,6 +16,7 @@ type Page = Result<(Vec<ListedName>, bool), ListError>;
 pub struct Listing {
     client: Client,
     prefix: String,
+    depth: Depth,
     page: VecDeque<ListedName>,
     next: Option<JoinHandle<Page>>,
     /// The next page begins after this name.
@@ -26,10 +27,15 @@ pub struct Listing {
 impl Listing {
     /// Lists the names that begin with `prefix`, from the first on. Must be called within a tokio runtime.
     pub fn new(client: &Client, prefix: &str) -> Self {
+        Self::with_depth(client, prefix, Depth::All)
+    }
+
+    pub(crate) fn with_depth(client: &Client, prefix: &str, depth: Depth) -> Self {
         let (client, prefix) = (client.clone(), prefix.to_owned());
         let mut listing = Listing {
             client,
             prefix,
+            depth,
             page: VecDeque::new(),
             next: None,
             after: String::new(),
@@ -100,7 +106,9 @@ impl Listing {
         }
         self.after = after.to_owned();
         let (client, prefix, after) = (self.client.clone(), self.prefix.clone(), self.after.clone());
-        self.next = Some(tokio::spawn(async move { client.list_names(&prefix, &after, LIST_PAGE).await }));
+        let depth = self.depth;
+        self.next =
+            Some(tokio::spawn(async move { client.list_names(&prefix, &after, LIST_PAGE, depth).await }));
     }
 
     /// The error if the tokio runtime that was fetching the next page has shut down. The caller may run on a different runtime.

@@ -3,6 +3,7 @@
 use gossamer_proto::name::is_folder;
 
 use super::name::{entry, last_within, own_part};
+use crate::list::Depth;
 use crate::{Client, Info, ListError, Listing, Modified};
 
 /// A file or folder in a folder.
@@ -26,7 +27,11 @@ impl Entries {
     /// Lists what begins with `prefix`, which may end in the middle of a name. An empty prefix lists the buckets. Must be called
     /// within a tokio runtime.
     pub fn new(client: &Client, prefix: &str) -> Self {
-        Entries { listing: Listing::new(client, prefix), own: own_part(prefix), found: false }
+        Entries {
+            listing: Listing::with_depth(client, prefix, Depth::OneLevel),
+            own: own_part(prefix),
+            found: false,
+        }
     }
 
     /// The next entry; `None` after the last, and after an error.
@@ -40,7 +45,7 @@ impl Entries {
             }
             self.skip(entry);
             // A folder's record is the first name that begins with it.
-            let modified = (info.name == entry).then(|| info.modified());
+            let modified = (info.name == entry && info.version > 0).then(|| info.modified());
             return Ok(Some(Entry::Folder(entry.to_owned(), modified)));
         }
         Ok(None)

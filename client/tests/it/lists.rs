@@ -5,6 +5,7 @@ use std::time::Duration;
 use gossamer_client::folders::{Entries, Entry, Leaves, TakenError};
 use gossamer_client::{Client, Listing};
 use gossamer_proto::hash::Hash;
+use gossamer_proto::level;
 use gossamer_proto::limits::{LIST_PAGE, NAME_BYTES};
 use gossamer_proto::v1::FileRecord;
 use tokio::time::timeout;
@@ -13,11 +14,15 @@ use crate::fake::Fake;
 
 /// A client of a cluster that has these files and folders.
 async fn client_of(names: impl IntoIterator<Item = String>) -> Client {
+    cluster_of(names).await.client()
+}
+
+async fn cluster_of(names: impl IntoIterator<Item = String>) -> Fake {
     let fake = Fake::start().await;
     let blake3 = Hash::join(&[Hash::of(b"")]);
     let record = |name| (name, FileRecord { version: 1, blake3: blake3.clone(), ..FileRecord::default() });
     fake.state().files.extend(names.into_iter().map(record));
-    fake.client()
+    fake
 }
 
 /// The entries of a folder show each subfolder once, however much is in it, and the listing can be continued after any entry. The leaves
@@ -48,6 +53,22 @@ async fn levels() {
     }
     assert!(names.is_sorted() && names.len() == 1_504);
     assert_eq!(names[1_501..], ["abc/b/1499", "abc/c/", "abc/d/x"]);
+}
+
+/// At every level, exactly the folders with a record have a time. From level 3 on, their content costs no requests.
+#[tokio::test]
+async fn times_of_folders() {
+    for level in [0, level::FIRST, level::MOUNTS - 1, level::MOUNTS] {
+        let content = (0..3 * LIST_PAGE).map(|number| format!("abc/{}/{number}", number % 3));
+        let fake = cluster_of(content.chain(["abc/1/".to_owned()])).await;
+        fake.state().level = level;
+        let (mut entries, mut has_time) = (Entries::new(&fake.client(), "abc/"), Vec::new());
+        while let Some(Entry::Folder(_, modified)) = entries.next().await.unwrap() {
+            has_time.push(modified.is_some());
+        }
+        assert_eq!(has_time, [false, true, false], "level {level}");
+        assert_eq!(fake.state().listings == 1, level == level::MOUNTS);
+    }
 }
 
 /// Nothing is lost if a call is cancelled between two pages, not even the folder at the end of the first page. No name is returned twice,

@@ -7,8 +7,8 @@ use super::client_keys::ClientKeys;
 use super::rows::file;
 use crate::kv::backend::{BackendError, after as next_key, prefix_end};
 
-/// Maximum number of rows that are read at once. When a group begins, the remaining rows of the page are discarded.
-const PAGE_ROWS: usize = 256;
+/// Fewest and most rows that are read at once. Within these bounds, it is four for each entry that the previous rows have yielded.
+const PAGE_ROWS_RANGE: (usize, usize) = (4, 256);
 
 impl Catalogue {
     /// Lists the names that a requester may read, as [`Catalogue::list_for`] does. Names that are equal up to the first `delimiter` after
@@ -38,11 +38,14 @@ impl Catalogue {
         // A listing that continues after a group skips all names in that group.
         let is_group = group(after, prefix, delimiter) == Some(after);
         let next = if is_group { prefix_end(&file::key(after)) } else { next_key(&file::key(after)) };
-        let (mut from, mut rows, mut listed) = (file::first(prefix).max(next), 1, Vec::new());
+        let (mut from, mut rows, mut listed) = (file::first(prefix).max(next), PAGE_ROWS_RANGE.0, Vec::new());
         loop {
             let page = self.backend.scan(&from, &end, rows)?;
-            let (is_last, mut jumps) = (page.len() < rows, false);
+            let (is_last, before) = (page.len() < rows, listed.len());
             for (key, value) in page {
+                if key < from {
+                    continue;
+                }
                 if listed.len() == limit {
                     return Ok((listed, true));
                 }
@@ -52,16 +55,15 @@ impl Catalogue {
                     // The record of a folder is the first name of its group.
                     let own = if name == group { file::decode(value)? } else { v1::FileRecord::default() };
                     listed.push(v1::Listed { is_group: true, ..file::listed(group, own) });
-                    jumps = true;
-                    break;
+                } else {
+                    from = next_key(&key);
+                    listed.push(file::listed(name, file::decode(value)?));
                 }
-                from = next_key(&key);
-                listed.push(file::listed(name, file::decode(value)?));
             }
-            if is_last && !jumps {
+            if is_last {
                 return Ok((listed, false));
             }
-            rows = if jumps { 1 } else { (rows * 4).min(PAGE_ROWS) };
+            rows = (4 * (listed.len() - before)).clamp(PAGE_ROWS_RANGE.0, PAGE_ROWS_RANGE.1);
         }
     }
 }

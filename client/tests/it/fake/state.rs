@@ -71,6 +71,7 @@ pub(crate) struct ClusterState {
     pub(crate) largest_read: usize,
     /// The number of requests that looked up one name or several.
     pub(crate) look_ups: usize,
+    pub(crate) listings: usize,
     /// How often each queue server was asked for the state of the cluster.
     pub(crate) described: BTreeMap<String, usize>,
     pub(super) nodes: Vec<String>,
@@ -296,18 +297,24 @@ impl ClusterState {
         Ok((outcome::Kind::Found(Box::new(found)), node))
     }
 
-    fn list(&self, list: &v1::List) -> outcome::Kind {
-        let mut found =
-            self.files.iter().filter(|(name, _)| name.starts_with(&list.prefix) && **name > list.after);
-        let listed = found.by_ref().take(list.limit as usize).map(|(name, record)| v1::Listed {
-            name: name.clone(),
-            size: record.size,
-            version: record.version,
-            blake3: record.blake3.clone(),
-            ..v1::Listed::default()
-        });
-        let files = name::shared::shorten(listed.collect());
-        outcome::Kind::Listing(v1::Listing { files, more: found.next().is_some() })
+    /// Level 1 knows no groups, and level 2 leaves out their records.
+    fn list(&mut self, list: &v1::List) -> outcome::Kind {
+        self.listings += 1;
+        let has_groups = self.level > level::FIRST && !list.delimiter.is_empty();
+        let entry = |(name, record): (&String, &v1::FileRecord)| {
+            let end = name.strip_prefix(&list.prefix)?.find('/').filter(|_| has_groups);
+            let entry = end.map_or(&**name, |end| &name[..=list.prefix.len() + end]);
+            let has_record = end.is_none() || (entry == name && self.level >= level::MOUNTS);
+            let v1::FileRecord { size, version, blake3, .. } =
+                if has_record { record.clone() } else { v1::FileRecord::default() };
+            let listed = v1::Listed { size, version, blake3, is_group: end.is_some(), ..Default::default() };
+            (*entry > *list.after).then(|| v1::Listed { name: entry.to_owned(), ..listed })
+        };
+        let mut found: Vec<_> = self.files.iter().filter_map(entry).collect();
+        found.dedup_by(|next, first| next.name == first.name);
+        let more = found.len() > list.limit as usize;
+        found.truncate(list.limit as usize);
+        outcome::Kind::Listing(v1::Listing { files: name::shared::shorten(found), more })
     }
 
     /// The next node in turn.
