@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use gossamer_proto::history::SHORT_TRIM_RECORDS;
 use gossamer_proto::level;
 use gossamer_proto::limits::CHUNK_BYTES;
 use gossamer_proto::setting::Setting;
@@ -17,6 +18,8 @@ use crate::storage::kv::backend::BackendError;
 const SEARCH_INTERVAL_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
 /// Within these bounds, the pause is this many times as long as the search, which reads a few rows for each bucket.
 const REST_FACTOR: u32 = 200;
+/// The surplus over `keep-rows` is released in short steps, unless that takes more than so many. So trims keep up with any rate of writes.
+const SURPLUS_STEPS: u64 = 1024;
 
 /// Runs for ever.
 pub(super) async fn run(lead: &Lead) {
@@ -63,7 +66,8 @@ fn surplus(catalogue: &Catalogue) -> Result<Option<Kind>, BackendError> {
     let used = buckets.filter_map(|(name, bucket)| Some((name, bucket.retained?.undo?)));
     Ok(used.max_by_key(|(_, usage)| rows(*usage)).map(|(name, usage)| {
         let records = surplus.saturating_mul(usage.records).div_ceil(rows(usage).max(1));
-        early_trim(&name, v1::Usage { records, bytes: 0 })
+        let step = SHORT_TRIM_RECORDS.max(records / SURPLUS_STEPS);
+        early_trim(&name, v1::Usage { records: records.min(step), bytes: 0 })
     }))
 }
 

@@ -1,7 +1,8 @@
 //! Tells the chunk index which chunks a record names.
 //!
 //! A record has one reference for each MiB. So that a patch or a rename does not write them all again, the new record shares those of its
-//! predecessor, which undo may still retain (ADR 73).
+//! predecessor, which undo may still retain (ADR 73). That helps small files, too: in a large catalogue, finding the row of one chunk takes
+//! longer than all the rest of a rename.
 //!
 //! # Invariants
 //! - An owner references exactly the chunks that its records name.

@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use gossamer_records::hash::Hash;
 use gossamer_records::history::bucket_of;
 use gossamer_records::limits::CHUNK_BYTES;
+use gossamer_records::v1;
 
 use crate::catalogue::Catalogue;
 use crate::catalogue::rows::old::{self, Old, Retainer};
@@ -164,7 +165,8 @@ impl Catalogue {
                 continue;
             }
             // Records that share their references count once, and only if all of them give way.
-            let sharers = shared::sharers(&txn, &old.record)?.side_chunks.len();
+            let is_alone = old.record.owner_version == 0 && old.ending.kind() == v1::EndingKind::Deleted;
+            let sharers = if is_alone { 1 } else { shared::sharers(&txn, &old.record)?.side_chunks.len() };
             if sharers > 1 {
                 let seen = seen_sharers.entry(file::owner(&old.record)).or_insert(0);
                 *seen += 1;

@@ -23,7 +23,7 @@ pub(in super::super) fn key(record: &v1::FileRecord) -> Bytes {
 
 /// Whether sharing saves anything for this record and its successors.
 pub(in super::super) fn is_worthwhile(record: &v1::FileRecord) -> bool {
-    record.base_size() > gossamer_records::limits::INLINE_BYTES as u64
+    !record.chunks.is_empty()
 }
 
 /// Returns the records that have the same owner as this one, including itself.

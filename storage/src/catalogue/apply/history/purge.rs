@@ -24,7 +24,7 @@ pub(super) fn apply(draft: &mut Draft<'_>, purge: &v1::Purge) -> Result<Applied,
     };
     let resumed = purge.after.as_ref().map(|cursor| after(&old::key(&cursor.name, cursor.version())));
     let rows = draft.txn.scan(&resumed.unwrap_or_default().max(first.into()), &end, RECORDS_PER_COMMAND)?;
-    let mut tally = Tally::default();
+    let mut tally = Tally::new(RECORDS_PER_COMMAND);
     for (visited, (key, value)) in (1..).zip(rows) {
         let ((name, version), old) = (versioned::parts(&key)?, old::decode(value)?);
         match old.retainer {

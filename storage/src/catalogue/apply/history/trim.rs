@@ -1,6 +1,7 @@
 //! Releases the oldest records that undo retains in a bucket, or those of a removed snapshot.
 
 use gossamer_records::hash::Hash;
+use gossamer_records::history::SHORT_TRIM_RECORDS;
 use gossamer_records::v1;
 use prost::Message;
 
@@ -13,14 +14,18 @@ use crate::catalogue::rows::{bucket, snapshot};
 use crate::kv::backend::BackendError;
 
 /// The work that one command has done.
-#[derive(Default)]
 pub(super) struct Tally {
+    max_records: usize,
     dropped: v1::Usage,
     retained: v1::Usage,
     chunks: usize,
 }
 
 impl Tally {
+    pub(super) fn new(max_records: usize) -> Self {
+        Tally { max_records, dropped: v1::Usage::default(), retained: v1::Usage::default(), chunks: 0 }
+    }
+
     pub(super) fn add(&mut self, old: &Old, settled: Settled) {
         self.chunks += old.record.chunks.len() / Hash::BYTES + old.record.side_chunks().count();
         match settled {
@@ -31,7 +36,7 @@ impl Tally {
 
     pub(super) fn is_full(&self) -> bool {
         self.chunks >= CHUNKS_PER_COMMAND
-            || self.dropped.records + self.retained.records >= RECORDS_PER_COMMAND as u64
+            || self.dropped.records + self.retained.records >= self.max_records as u64
     }
 
     pub(super) fn finish(self, next: Option<v1::HistoryCursor>) -> Applied {
@@ -46,9 +51,14 @@ impl Tally {
 }
 
 pub(super) fn undo(draft: &mut Draft<'_>, trim: &v1::TrimUndo) -> Result<Applied, BackendError> {
-    let (mut tally, wanted) = (Tally::default(), trim.at_least.unwrap_or_default());
+    let wanted = trim.at_least.unwrap_or_default();
+    let mut tally = Tally::new(match wanted.bytes {
+        0 => wanted.records.clamp(SHORT_TRIM_RECORDS, RECORDS_PER_COMMAND as u64) as usize,
+        // Writes are waiting for the room.
+        1.. => RECORDS_PER_COMMAND,
+    });
     let trimmed = draft.bucket(&trim.bucket)?.trimmed;
-    for queued in old::queued(&draft.txn, &old::undo_queue(&trim.bucket), trimmed, RECORDS_PER_COMMAND)? {
+    for queued in old::queued(&draft.txn, &old::undo_queue(&trim.bucket), trimmed, tally.max_records)? {
         let is_early = queued.ended > trim.upto;
         if tally.is_full()
             || (is_early && tally.dropped.bytes >= wanted.bytes && tally.dropped.records >= wanted.records)
@@ -79,11 +89,11 @@ fn forget_bucket(draft: &mut Draft<'_>, name: &str) -> Result<(), BackendError> 
 }
 
 pub(super) fn snapshot(draft: &mut Draft<'_>, number: u64) -> Result<Applied, BackendError> {
-    let mut tally = Tally::default();
+    let mut tally = Tally::new(SHORT_TRIM_RECORDS as usize);
     let Some(mut row) = snapshot::find(&draft.txn, number)?.filter(|row| row.is_removed) else {
         return Ok(tally.finish(None));
     };
-    for queued in old::queued(&draft.txn, &old::snapshot_queue(number), row.trimmed, RECORDS_PER_COMMAND)? {
+    for queued in old::queued(&draft.txn, &old::snapshot_queue(number), row.trimmed, tally.max_records)? {
         if tally.is_full() {
             break;
         }

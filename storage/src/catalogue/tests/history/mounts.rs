@@ -119,6 +119,7 @@ fn references_are_exact() {
                     if_absent: false,
                 })),
                 7 => remove(&name),
+                12 => Kind::Put(put(&name, &patch_of(&[content]))),
                 8 => history(purge(&name)),
                 9 => history(snapshot(&format!("s{step}"), &name[..6])),
                 10 => history(Change::SetBucket(v1::SetBucket {

@@ -119,6 +119,39 @@ fn many_files() {
     );
 }
 
+/// Reads wait for a trim, so it is short unless it asks for more records, or for room.
+#[test]
+fn steps_of_trims() {
+    let mut store = Store::new();
+    let names = || (0..3000).map(|number| format!("try/{number}"));
+    store.batch(names().map(|name| own(Kind::Put(put(&name, b"x")))).collect());
+    store.batch(names().map(|name| own(remove(&name))).collect());
+    for (records, bytes, expected) in [(0, 0, 128), (300, 0, 300), (5000, 0, 1024), (0, 1, 1024)] {
+        let at_least = Some(v1::Usage { records, bytes });
+        let trim = v1::TrimUndo { bucket: "try".into(), upto: store.index(), at_least };
+        let Applied::Released(released) = store.change(Change::TrimUndo(trim)) else { panic!() };
+        assert_eq!((released.dropped.unwrap().records, released.more), (expected, true));
+    }
+}
+
+/// A rename leaves the index of chunks alone, even for a small file. The chunk stays until both names are gone.
+#[test]
+fn a_renamed_file_shares_its_references() {
+    let mut store = Store::new();
+    store.put("try/a", "content");
+    let references = |store: &Store| fake::rows(&store.backend, "R", "S");
+    let before = references(&store);
+    let rename =
+        v1::CopyFile { from: "try/a".into(), to: "try/b".into(), remove: true, ..Default::default() };
+    store.apply(MEMBER, Kind::CopyFile(rename));
+    assert_eq!(references(&store), before);
+    store.change(purge("try/a"));
+    assert_eq!((before.len(), references(&store)), (1, before));
+    store.apply(MEMBER, remove("try/b"));
+    store.change(purge("try/b"));
+    assert_eq!((references(&store), fake::rows(&store.backend, "gs", "gt")), (vec![], vec![]));
+}
+
 #[test]
 fn rights() {
     let mut store = Store::new();
