@@ -4,7 +4,7 @@
 //! # Layout
 //! - `run`: what is known of a run; `summary`: stores that
 //! - `writer`: writes a run in blocks, which are the rows of the store below; `merged`: reads several runs as one
-//! - `filter`: tells in which runs a key may be; `plan`: which runs are merged; `gaps`: lets scans jump over tombstones
+//! - `filter`: tells in which runs a key may be; `plan`: which runs are merged; `merge`: does that; `gaps`: lets scans jump over tombstones
 //! - [`on_disk`]: the runs of a data folder
 //!
 //! # Invariants
@@ -16,6 +16,7 @@
 
 mod filter;
 mod gaps;
+mod merge;
 mod merged;
 pub mod on_disk;
 mod plan;
@@ -32,29 +33,17 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
 use bytes::{BufMut, Bytes, BytesMut};
 
 use self::gaps::Gaps;
+use self::merge::{MERGE_SPACE_FACTOR, Merge, STEP_BYTES_RANGE, is_sparse};
 use self::merged::MergedRuns;
 use self::run::{PREFIX_BYTES, Run, key_hash};
 use self::writer::{Writer, block_key};
-use super::backend::{Backend, BackendError, Batch, Row, after, prefix_end};
+use super::backend::{Backend, BackendError, Batch, Row, prefix_end};
 use super::packed;
 
 /// Reserved run number under which the list of runs is stored.
 const RUN_LIST_NUMBER: u32 = 0;
 /// Bytes of each run in the list: its number, and how many rows it has.
 const LIST_ENTRY_BYTES: usize = 12;
-/// Number of writes that a merge takes, unless it is a small or a large one. Until it is complete, each write adds a run.
-const MERGE_WRITES: u64 = 16;
-/// Minimum bytes of rows that each write merges, which takes a few dozen milliseconds.
-const MIN_MERGE_STEP_BYTES: u64 = 4 << 20;
-/// Maximum bytes of rows that each write merges, which takes about a second. If writes took longer, new rows would fill the memory
-/// meanwhile, and apply would wait. With ten million files, it takes about fifty writes to merge everything.
-const MAX_MERGE_STEP_BYTES: u64 = 64 << 20;
-/// A merge needs up to this many times the size of its rows in disk space: sled writes some blocks more than once, and the old runs are
-/// removed only afterwards.
-const MERGE_SPACE_FACTOR: u64 = 4;
-/// From this number of runs on, a single write completes the merge. There are so many only if the process was often killed before a merge
-/// was complete.
-const URGENT_MERGE_RUNS: usize = 100;
 /// Number of blocks of obsolete runs that are removed for each block that is written.
 const REMOVALS_PER_NEW_BLOCK: usize = 4;
 /// Minimum number of obsolete blocks that each write removes, which takes a few dozen milliseconds. Otherwise, a quiet node would keep
@@ -72,7 +61,7 @@ pub struct Runs {
     gaps: Gaps,
     /// Held during a write.
     work: Mutex<PendingWork>,
-    min_merge_step_bytes: u64,
+    step_bytes_range: (u64, u64),
     /// Returns the free space of the disk in bytes. A merge must not fill it: the node would stop, and could not even delete files.
     free: Box<dyn Fn() -> u64 + Send + Sync>,
     /// Grows while a write makes progress, which may take some time on a slow disk.
@@ -88,19 +77,6 @@ struct PendingWork {
     former: Vec<u32>,
 }
 
-/// Successive runs that are being merged into one.
-struct Merge {
-    /// The number of runs that are older than these. It stays the same until the merge is complete.
-    older: usize,
-    /// Oldest first.
-    runs: Vec<u32>,
-    /// The first key that is not in the new run yet.
-    from: Bytes,
-    into: Writer,
-    /// Bytes of rows that are merged in each write.
-    step: u64,
-}
-
 impl Runs {
     /// Opens the runs in `below`, or creates an empty store there. Reads all blocks. Fails if some are missing.
     pub fn open(below: Arc<dyn Backend>) -> Result<Self, BackendError> {
@@ -109,10 +85,10 @@ impl Runs {
         if !rest.is_empty() {
             return Err(BackendError::Row("the list of runs is damaged".to_owned()));
         }
-        let open = |&[a, b, c, d, rows @ ..]: &[u8; LIST_ENTRY_BYTES]| {
-            Run::open(&*below, u32::from_le_bytes([a, b, c, d]), u64::from_le_bytes(rows))
+        let entry = |&[a, b, c, d, rows @ ..]: &[u8; LIST_ENTRY_BYTES]| {
+            (u32::from_le_bytes([a, b, c, d]), u64::from_le_bytes(rows))
         };
-        let runs: Vec<_> = listed.iter().map(open).collect::<Result<_, _>>()?;
+        let runs = Run::open_all(&*below, &listed.iter().map(entry).collect::<Vec<_>>())?;
         let mut former =
             [numbers(&*below, b"")?, numbers(&*below, &block_key(RUN_LIST_NUMBER, b""))?].concat();
         let next = former.iter().max().unwrap_or(&RUN_LIST_NUMBER).saturating_add(1);
@@ -125,7 +101,7 @@ impl Runs {
             runs,
             gaps: Gaps::default(),
             work,
-            min_merge_step_bytes: MIN_MERGE_STEP_BYTES,
+            step_bytes_range: STEP_BYTES_RANGE,
             free,
             progress,
         })
@@ -179,56 +155,6 @@ impl Runs {
         let mut runs = self.runs.write().unwrap_or_else(PoisonError::into_inner);
         runs.splice(former, new);
         self.gaps.fill(stored);
-        Ok(())
-    }
-
-    /// Continues a merge, or begins one if there are too many runs.
-    fn merge(&self, work: &mut PendingWork) -> Result<(), BackendError> {
-        if work.merge.is_none() {
-            let runs = self.runs();
-            let sizes: Vec<_> = runs.iter().map(|run| run.bytes).collect();
-            let room = (self.free)() / MERGE_SPACE_FACTOR;
-            let is_whole = is_sparse(&runs) && sizes.iter().sum::<u64>() <= room;
-            let from = if is_whole { Some(0) } else { plan::merged_from(&sizes, room) };
-            let Some(from) = from else { return Ok(()) };
-            let some = &runs[from..];
-            let rows = some.iter().map(|run| run.rows).sum::<u64>() as usize;
-            let bytes = some.iter().map(|run| run.bytes).sum::<u64>();
-            work.merge = Some(Merge {
-                older: from,
-                runs: some.iter().map(|run| run.number).collect(),
-                from: Bytes::new(),
-                into: Writer::new(work.next, rows),
-                step: match runs.len() {
-                    ..URGENT_MERGE_RUNS => {
-                        (bytes / MERGE_WRITES + 1).clamp(self.min_merge_step_bytes, MAX_MERGE_STEP_BYTES)
-                    }
-                    URGENT_MERGE_RUNS.. => u64::MAX,
-                },
-            });
-            work.next += 1;
-        }
-        let Some(merge) = &mut work.merge else { return Ok(()) };
-        let mut rows = MergedRuns::new(&*self.below, merge.runs.iter().copied(), &merge.from)?;
-        let (mut merged, mut last) = (0, Bytes::new());
-        let runs = self.runs();
-        while merged < merge.step {
-            let Some(row) = rows.next()? else {
-                drop(runs);
-                return self.end_merge(work);
-            };
-            merged += packed::length(&row) as u64;
-            last.clone_from(&row.0);
-            self.add(row, &runs[..merge.older], &mut merge.into)?;
-        }
-        merge.from = after(&last);
-        Ok(())
-    }
-
-    fn end_merge(&self, work: &mut PendingWork) -> Result<(), BackendError> {
-        let Some(merge) = work.merge.take() else { return Ok(()) };
-        self.replace(merge.older..merge.older + merge.runs.len(), merge.into, &[])?;
-        work.former.extend(merge.runs);
         Ok(())
     }
 
@@ -314,7 +240,7 @@ impl Backend for Runs {
         if is_sparse(&self.runs()) && free / MERGE_SPACE_FACTOR >= step {
             self.merge(&mut work)?;
             self.remove(&mut work, MIN_REMOVED_BLOCKS)?;
-        } else if !work.former.is_empty() && free / MERGE_SPACE_FACTOR >= MAX_MERGE_STEP_BYTES {
+        } else if !work.former.is_empty() && free / MERGE_SPACE_FACTOR >= STEP_BYTES_RANGE.1 {
             self.remove(&mut work, MIN_REMOVED_BLOCKS)?;
         } else if work.former.is_empty() && self.below.shrink(self.row_bytes().unwrap_or_default(), free)? {
             self.progress.fetch_add(1, Ordering::Relaxed);
@@ -333,10 +259,6 @@ impl Backend for Runs {
     fn write_activity(&self) -> Option<u64> {
         self.work.try_lock().is_err().then(|| self.progress.load(Ordering::Relaxed))
     }
-}
-
-fn is_sparse(runs: &[Run]) -> bool {
-    plan::is_sparse(&runs.iter().map(|run| run.census).collect::<Vec<_>>())
 }
 
 /// Sorts the rows of a batch by key, and keeps the last one of each key.

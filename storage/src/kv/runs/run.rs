@@ -1,5 +1,8 @@
 //! What is kept in memory of a run, and how a start gets it back.
 
+use std::panic::resume_unwind;
+use std::thread::{self, ScopedJoinHandle};
+
 use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -13,6 +16,8 @@ use crate::kv::packed;
 /// Length of a key prefix that consists of a kind and a hash. The store is often asked whether any key has such a prefix, so the filters
 /// contain these prefixes, too.
 pub(super) const PREFIX_BYTES: usize = 33;
+/// A run with so many rows is checked by a thread of its own.
+const THREAD_ROWS: u64 = 1 << 20;
 
 /// Rows that were sorted by key and never change.
 pub(super) struct Run {
@@ -30,8 +35,25 @@ impl Run {
         Run { number, rows: 0, census: Census::default(), bytes: 0, filter: Filter::new(rows) }
     }
 
+    /// Opens the runs with these numbers and row counts, the large ones side by side. There are few of those.
+    pub(super) fn open_all(below: &dyn Backend, listed: &[(u32, u64)]) -> Result<Vec<Self>, BackendError> {
+        thread::scope(|scope| {
+            let begin = |&(number, rows): &(u32, u64)| {
+                let open = move || Run::open(below, number, rows);
+                (rows >= THREAD_ROWS).then(|| thread::Builder::new().spawn_scoped(scope, open).ok())?
+            };
+            let threads: Vec<_> = listed.iter().map(begin).collect();
+            let finish = |(thread, &(number, rows)): (Option<ScopedJoinHandle<'_, _>>, _)| match thread {
+                // The caller takes a panic of sled for damage.
+                Some(thread) => thread.join().unwrap_or_else(|panic| resume_unwind(panic)),
+                None => Run::open(below, number, rows),
+            };
+            threads.into_iter().zip(listed).map(finish).collect()
+        })
+    }
+
     /// Opens a run that should have so many rows. Fails if some are missing.
-    pub(super) fn open(below: &dyn Backend, number: u32, rows: u64) -> Result<Self, BackendError> {
+    fn open(below: &dyn Backend, number: u32, rows: u64) -> Result<Self, BackendError> {
         if let Some(run) = summary::read(below, number, rows)? {
             return Ok(run);
         }

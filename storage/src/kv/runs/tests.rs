@@ -5,7 +5,9 @@ use std::time::Duration;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
+use super::merge::URGENT_MERGE_RUNS;
 use super::*;
+use crate::kv::backend::after;
 use crate::kv::memory::Memory;
 use crate::kv::write_behind::WriteBehind;
 
@@ -13,7 +15,7 @@ type Rows = Vec<(Bytes, Bytes)>;
 
 /// Opens a store that needs many writes for a merge.
 fn open(below: Arc<dyn Backend>) -> Runs {
-    Runs { min_merge_step_bytes: 0, ..Runs::open(below).unwrap() }
+    Runs { step_bytes_range: (0, STEP_BYTES_RANGE.1), ..Runs::open(below).unwrap() }
 }
 
 fn all(backend: &dyn Backend) -> Rows {
@@ -63,6 +65,31 @@ fn reads_as_one() {
     let known: Vec<_> = runs.runs().iter().map(|run| run.number).chain([RUN_LIST_NUMBER]).collect();
     let mut blocks = all(&*below).into_iter();
     assert!(blocks.all(|(at, _)| known.contains(&u32::from_be_bytes(*at.first_chunk().unwrap()))));
+}
+
+/// While a merge takes hundreds of writes, the newer runs are merged among themselves. Their tombstones still hide older rows.
+#[test]
+fn during_a_long_merge() {
+    let random = &mut SmallRng::seed_from_u64(3);
+    let (below, model) = (Arc::<Memory>::default(), Memory::default());
+    let runs = Runs { step_bytes_range: (0, 4000), ..Runs::open(below.clone()).unwrap() };
+    let write = |batch: Batch| {
+        model.write(batch.clone()).unwrap();
+        runs.write(batch).unwrap();
+    };
+    (0..13).for_each(|part| write(numbered(b'f', part * 5000..(part + 1) * 5000, Some("value"))));
+    let mut writes = 0;
+    while runs.work().merge.is_some() {
+        let [removed, stored] = [(); 2].map(|()| random.random_range(0..65_000));
+        write(
+            [numbered(b'f', removed..removed + 3, None), numbered(b'f', stored..stored + 1, Some(""))]
+                .concat(),
+        );
+        writes += 1;
+        assert!(runs.runs().len() <= 26);
+    }
+    assert!(writes > 200, "{writes}");
+    assert!(all(&runs) == all(&model) && all(&Runs::open(below).unwrap()) == all(&model));
 }
 
 /// The removal of a key is noted only while an older run may have the key. Once many rows are removed, they take no room.
