@@ -261,7 +261,11 @@ impl FileSystem {
             let needed = kept.take_if(|_| node.handles > 0);
             node.place = if needed.is_some() { Place::Kept } else { Place::Removed };
             match needed {
-                Some(file) => state.adopt(id, &file),
+                Some(file) => {
+                    // The name may have got a newer version since the copy was made, when its folder was renamed.
+                    node.entry.version = 0;
+                    state.adopt(id, &file);
+                }
                 None if node.handles == 0 => drop(state.take_draft(id)),
                 None => {}
             }

@@ -63,6 +63,19 @@ def results(top: int, seed: int) -> list[object]:
     return seen
 
 
+def outlive_their_names(top: int) -> None:
+    """Open files stay writable, even if the mount sees them move while it removes them."""
+    for _ in range(10):
+        file = os.open("removed", os.O_RDWR | os.O_CREAT, dir_fd=top)
+        removal = pool.submit(os.unlink, "removed", dir_fd=top)
+        while not removal.done():
+            os.listxattr(file)
+        removal.result()
+        os.write(file, b"content")
+        os.fsync(file)
+        os.close(file)
+
+
 def folder(path: str) -> int:
     os.makedirs(path)
     return os.open(path, os.O_RDONLY)
@@ -83,3 +96,8 @@ for side, options in ("shared", []), ("exclusive", ["--exclusive"]):
         for step, (got, wanted) in enumerate(zip(run.result(60), expected[seed], strict=True)):
             assert got == wanted, (side, seed, step, got, wanted)
     subprocess.run(["diff", "-r", "local", f"other/{side}/{moves}"], check=True)
+    removals = pool.submit(outlive_their_names, folder(f"{side}/moving-0/in"))
+    for moves in range(1000):
+        if not removals.done():
+            os.rename(f"{side}/moving-{moves}", f"{side}/moving-{moves + 1}")
+    removals.result(60)
