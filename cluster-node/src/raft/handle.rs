@@ -209,7 +209,7 @@ impl Handle {
 
     /// Takes the next step towards a log without the entries up to `index`, however few they are.
     pub async fn cut_towards(&self, index: u64) {
-        super::store::compact::towards(&self.shared.raft, index).await;
+        super::store::compact::towards(&self.shared.raft, &self.shared.snapshots, index).await;
     }
 
     /// The service that other nodes call, for this node's gRPC server.

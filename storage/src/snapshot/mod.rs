@@ -3,7 +3,7 @@
 //! # Layout
 //! - `format`: the format of the file, and the description of a snapshot
 //! - `write`, `read`: write and read the file
-//! - [`receive`]: receives a file from another node
+//! - [`receive`]: receives a file from another node; `hold`: keeps the current one while another node installs it
 //!
 //! # Invariants
 //! - The file `current` is complete and durable, and was so before it got that name: it is written under another name, synced and
@@ -14,6 +14,7 @@
 //! - Its rows are used only after the whole file has been checked against its BLAKE3.
 
 mod format;
+mod hold;
 mod read;
 pub mod receive;
 #[cfg(test)]
@@ -36,6 +37,7 @@ use super::catalogue::digest::Digest;
 use super::fatal::Fatal;
 use super::kv::backend::BackendError;
 pub use format::Meta;
+pub use hold::Hold;
 pub use read::SnapshotCheck;
 pub use receive::Receiving;
 
@@ -105,6 +107,7 @@ pub struct Snapshots {
     current: Mutex<Option<Snapshot>>,
     /// Counter for the names of files that are not current yet.
     file_counter: AtomicU64,
+    hold: Hold,
     suspected: Notify,
     failed: Fatal,
 }
@@ -125,9 +128,15 @@ impl Snapshots {
             dir: dir.into(),
             current: Mutex::new(current),
             file_counter: AtomicU64::new(0),
+            hold: Hold::default(),
             suspected: Notify::new(),
             failed: Fatal::default(),
         }))
+    }
+
+    /// Says whether the current snapshot may be replaced.
+    pub fn hold(&self) -> &Hold {
+        &self.hold
     }
 
     /// Called when another node received an invalid snapshot from this node. The current snapshot will be checked.
@@ -175,7 +184,8 @@ impl Snapshots {
         sync_chunks: &dyn Fn() -> std::io::Result<()>,
     ) -> Result<Snapshot, SnapshotError> {
         let path = self.new_path("build");
-        let built = self.write(catalogue, &path).and_then(|file| {
+        let built = self.hold.while_building(|| {
+            let file = self.write(catalogue, &path)?;
             sync_chunks()?;
             file.sync_data()?;
             self.adopt(read::open(&*self.files, path.clone())?)

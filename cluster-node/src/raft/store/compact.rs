@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use gossamer_world::Blocking;
 use openraft::async_runtime::WatchReceiver;
+use openraft::errors::Fatal;
 
 use crate::raft::start::Compaction;
-use crate::raft::types::{LogId, Raft, RpcError};
+use crate::raft::types::{LogId, Raft, RpcError, Types};
 use crate::raft::wire::network::unreachable;
 use crate::storage::catalogue::Catalogue;
 use crate::storage::log::Log;
@@ -45,7 +46,7 @@ impl Floor {
 
 /// Takes the next step towards a log that begins after `index`: first a snapshot that covers it, then the purge. The caller repeats
 /// this until the entries are gone.
-pub(in crate::raft) async fn towards(raft: &Raft, index: u64) {
+pub(in crate::raft) async fn towards(raft: &Raft, snapshots: &Snapshots, index: u64) {
     let (applied, snapshot) = {
         let metrics = raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -54,7 +55,7 @@ pub(in crate::raft) async fn towards(raft: &Raft, index: u64) {
     let done = if snapshot >= Some(index) {
         raft.trigger().purge_log(index).await
     } else if applied >= Some(index) {
-        raft.trigger().snapshot().await
+        demand_snapshot(raft, snapshots).await
     } else {
         Ok(())
     };
@@ -120,7 +121,7 @@ pub(in crate::raft) async fn run(
             }
             scheduled
         } else if applied.saturating_sub(snapshot) > keep / 2 {
-            raft.trigger().snapshot().await
+            demand_snapshot(&raft, &snapshots).await
         } else {
             Ok(())
         };
@@ -128,6 +129,12 @@ pub(in crate::raft) async fn run(
             return;
         }
     }
+}
+
+/// Asks for a snapshot, even if another node is installing the current one.
+async fn demand_snapshot(raft: &Raft, snapshots: &Snapshots) -> Result<(), Fatal<Types>> {
+    snapshots.hold().demand();
+    raft.trigger().snapshot().await
 }
 
 /// Whether most rows of the snapshot have been removed since. On a quiet cluster, nothing else would replace it.

@@ -47,6 +47,7 @@ impl Parts {
                 if offset >= total {
                     return Ok(None);
                 }
+                parts.snapshots.hold().note_sent(offset, total);
                 let world = parts.world.clone();
                 let length = SNAPSHOT_PART_BYTES.min(usize::try_from(total - offset).unwrap_or(usize::MAX));
                 let read = move || parts.snapshots.read(&parts.snapshot, offset, length);
@@ -80,6 +81,9 @@ pub(in crate::raft) async fn send(
     install: Duration,
 ) -> Result<SnapshotResponse<Types>, RpcError> {
     let snapshots = parts.snapshots.clone();
+    if snapshots.hold().awaits_successor(parts.snapshot.bytes) {
+        return Err(unreachable(format_args!("a newer snapshot is being built")));
+    }
     let (sender, receiver) = mpsc::channel(2);
     let fed = async {
         feed(parts, vote, sender).await?;
