@@ -227,9 +227,6 @@ pub const WATCH_BEAT: Duration = Duration::from_secs(3);
 /// How long further changes are buffered after a watcher has just received some. Without this, each change would wake a node once
 /// for every watcher.
 pub const WATCH_GATHER: Duration = Duration::from_millis(100);
-/// Bytes of old rows that are kept for a snapshot that is being built while apply continues. Apply waits for the builder when there are
-/// more.
-pub const FREEZE_BYTES: usize = 32 << 20;
 /// Bytes of chunks in flight on a node, for all uploads and forwards together.
 pub const RECEIVE_BYTES: usize = 64 << 20;
 /// Connections of the data port. The same number again may wait for a slot. Each costs at most about 4 MiB of buffers.

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use gossamer_records::limits::CATALOGUE_SEGMENT_BYTES;
 use gossamer_world::files::{Files, Mode};
 
-use crate::kv::backend::{Backend, BackendError, Batch};
+use crate::kv::backend::{Backend, BackendError, Batch, FrozenRows};
 use crate::kv::packed;
 
 /// In the catalogue's folder, where all releases ignore it.
@@ -93,6 +93,10 @@ impl Backend for Ballasted {
 
     fn scan(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<(Bytes, Bytes)>, BackendError> {
         self.below.scan(from, to, limit)
+    }
+
+    fn freeze(&self, from: &'static [u8], to: &'static [u8]) -> Result<FrozenRows<'_>, BackendError> {
+        self.below.freeze(from, to)
     }
 
     fn tidy(&self) -> Result<bool, BackendError> {

@@ -1,4 +1,4 @@
-//! The pages of a frozen catalogue in a temporary file, so that apply never waits for a target.
+//! The pages of a frozen catalogue in a temporary file, so that a slow target does not keep it frozen.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};

@@ -51,18 +51,17 @@ impl SavedRecord {
 }
 
 impl Catalogue {
-    /// Passes on the rows for a backup, in order and as of one entry. `save` has to be quick, because apply may wait for it.
+    /// Passes on the rows for a backup, in order and as of one entry.
     pub fn export<E: From<BackendError>>(
         &self,
         mut save: impl FnMut(Row) -> Result<(), E>,
     ) -> Result<Exported, E> {
         let (mut frozen, mut digest) = (self.freeze()?, Digest::default());
-        while let Some(rows) = frozen.next_page()? {
-            for row in rows {
-                digest.add(&row.0, &row.1);
-                if is_saved(&row)? {
-                    save(row)?;
-                }
+        for row in &mut frozen {
+            let row = row?;
+            digest.add(&row.0, &row.1);
+            if is_saved(&row)? {
+                save(row)?;
             }
         }
         if digest.to_bytes() != frozen.digest() {

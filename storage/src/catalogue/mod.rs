@@ -42,7 +42,7 @@ mod rows;
 #[cfg(test)]
 pub(crate) mod tests;
 
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
 use gossamer_records::level;
 use gossamer_records::setting::{Setting, TextSetting};
@@ -57,7 +57,6 @@ use access::Access;
 pub use applied::{Applied, AppliedState};
 use apply::draft::Head;
 use chunk_refs::ChunkRefs;
-use freeze::Freeze;
 use nodes::Nodes;
 use past::recent::RecentlyEnded;
 use rows::{globals, placement, setting, snapshot, state};
@@ -91,13 +90,8 @@ pub enum Payload {
 pub struct Catalogue {
     backend: Arc<dyn Backend>,
     chunks: Arc<dyn ChunkRefs>,
-    /// Held while replicated rows are written, or old records or a page of the frozen view are read.
-    /// Contains the frozen view, if there is one.
-    write_lock: Mutex<Option<Freeze>>,
-    /// Signals that the frozen view has advanced or was dropped.
-    progress: Condvar,
-    /// Maximum size in bytes of the old rows that are saved for a frozen view. Beyond that, apply waits.
-    freeze_bytes: usize,
+    /// Held while replicated rows are written or frozen, or old records are read.
+    write_lock: Mutex<()>,
     /// Locked for reading by look-ups and for writing while rows are replaced. False if a replacement was interrupted.
     whole: RwLock<bool>,
     head: RwLock<Arc<Head>>,
@@ -138,9 +132,7 @@ impl Catalogue {
         Ok(Catalogue {
             backend,
             chunks,
-            write_lock: Mutex::new(None),
-            progress: Condvar::new(),
-            freeze_bytes: gossamer_records::limits::FREEZE_BYTES,
+            write_lock: Mutex::default(),
             whole: RwLock::new(whole),
             head: RwLock::new(Arc::new(head)),
             nodes: Mutex::default(),
@@ -279,7 +271,7 @@ impl Catalogue {
     }
 
     // Poisoning is ignored: if a panic happens under one of these locks, the guarded value is as it was before the batch. Heads
-    // are replaced as a whole, and old rows saved for a frozen view stay valid.
+    // are replaced as a whole.
 
     fn head(&self) -> Arc<Head> {
         Arc::clone(&self.head.read().unwrap_or_else(PoisonError::into_inner))
@@ -298,22 +290,8 @@ impl Catalogue {
         }
     }
 
-    fn write_lock(&self) -> MutexGuard<'_, Option<Freeze>> {
+    fn write_lock(&self) -> MutexGuard<'_, ()> {
         self.write_lock.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Locks the rows for writing, once a frozen view has room for more old rows.
-    fn lock_to_write(&self) -> MutexGuard<'_, Option<Freeze>> {
-        let full = |view: &mut Option<Freeze>| {
-            view.as_ref().is_some_and(|freeze| freeze.bytes() > self.freeze_bytes)
-        };
-        self.progress.wait_while(self.write_lock(), full).unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Locks the rows once no view is frozen.
-    fn lock_unfrozen(&self) -> MutexGuard<'_, Option<Freeze>> {
-        let frozen = |view: &mut Option<Freeze>| view.is_some();
-        self.progress.wait_while(self.write_lock(), frozen).unwrap_or_else(PoisonError::into_inner)
     }
 
     fn check_whole(&self) -> Result<(), BackendError> {

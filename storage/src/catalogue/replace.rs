@@ -27,8 +27,8 @@ impl Catalogue {
         !*self.whole.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Replaces all rows by `rows`, whose digest must be `digest`. Reads wait meanwhile. If a frozen view is being
-    /// read, this waits for it first. After an error the catalogue stays incomplete until a replacement succeeds.
+    /// Replaces all rows by `rows`, whose digest must be `digest`. Reads wait meanwhile. After an error the catalogue stays incomplete
+    /// until a replacement succeeds.
     pub(crate) fn replace<E: From<BackendError>>(
         &self,
         applied: AppliedState,
@@ -45,7 +45,7 @@ impl Catalogue {
         digest: Option<[u8; 32]>,
         rows: impl Iterator<Item = Result<(Bytes, Bytes), E>>,
     ) -> Result<(), E> {
-        let _lock = self.lock_unfrozen();
+        let _lock = self.write_lock();
         let mut whole = self.whole.write().unwrap_or_else(PoisonError::into_inner);
         *whole = false;
         self.remove_all()?;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::Changes;
-use crate::kv::backend::{Backend, BackendError, Batch};
+use crate::kv::backend::{Backend, BackendError, Batch, FrozenRows};
 
 /// A store that writes the feed's files first, so that its rows are never ahead of the feed.
 pub struct FeedFirst {
@@ -32,6 +32,10 @@ impl Backend for FeedFirst {
 
     fn scan(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<(Bytes, Bytes)>, BackendError> {
         self.below.scan(from, to, limit)
+    }
+
+    fn freeze(&self, from: &'static [u8], to: &'static [u8]) -> Result<FrozenRows<'_>, BackendError> {
+        self.below.freeze(from, to)
     }
 
     fn tidy(&self) -> Result<bool, BackendError> {

@@ -27,6 +27,9 @@ pub type Row = (Bytes, Option<Bytes>);
 /// Changes that are made together or not at all.
 pub type Batch = Vec<Row>;
 
+/// Keys and values in order, as they were at one moment. It is of no use after an error.
+pub type FrozenRows<'a> = Box<dyn Iterator<Item = Result<(Bytes, Bytes), BackendError>> + 'a>;
+
 /// An ordered map from byte keys to values. All methods block.
 ///
 /// # Contract
@@ -41,6 +44,11 @@ pub trait Backend: Send + Sync {
     fn write(&self, batch: Batch) -> Result<(), BackendError>;
     /// Returns at most `limit` rows with from <= key < to, in order. Returns none if `to` does not lie after `from`.
     fn scan(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<(Bytes, Bytes)>, BackendError>;
+    /// Returns the rows with from <= key < to, whatever is written later. None of them may be written during the call. A store that may be
+    /// large does not copy them, and neither does a layer above it.
+    fn freeze(&self, from: &'static [u8], to: &'static [u8]) -> Result<FrozenRows<'_>, BackendError> {
+        Ok(Box::new(self.scan(from, to, usize::MAX)?.into_iter().map(Ok)))
+    }
     /// Does a part of the work that rids scans and the disk of many removed rows. Returns whether there was any.
     fn tidy(&self) -> Result<bool, BackendError> {
         Ok(false)
@@ -81,6 +89,14 @@ pub fn prefix_end(prefix: &[u8]) -> Bytes {
     end.into()
 }
 
+/// Sorts the rows of a batch by key, and keeps the last one of each key.
+pub(super) fn sorted(mut batch: Batch) -> Batch {
+    batch.reverse();
+    batch.sort_by(|one, other| one.0.cmp(&other.0));
+    batch.dedup_by(|earlier, last| earlier.0 == last.0);
+    batch
+}
+
 /// Returns the smallest key larger than `key`.
 pub fn after(key: &[u8]) -> Bytes {
     [key, &[0]].concat().into()
@@ -112,8 +128,8 @@ mod tests {
         Bytes::from_static(text.as_bytes())
     }
 
-    /// All backends order rows by bytes, respect limit and bounds, and apply removals. After a flush, everything is settled, and no write
-    /// is in progress.
+    /// All backends order rows by bytes, respect limit and bounds, and apply removals. Frozen rows stay as they were. After a flush,
+    /// everything is settled, and no write is in progress.
     #[test]
     fn all_are_the_same_map() {
         on_each(|backend| {
@@ -129,8 +145,12 @@ mod tests {
             assert_eq!(keys(b"a", b"b", 9), [key("a"), key("ab")]);
             assert_eq!(keys(&after(b"a"), &prefix_end(b""), 1), [key("ab")]);
             assert!(keys(b"z", b"a", 9).is_empty() && keys(b"a", b"a", 9).is_empty());
+            let frozen = backend.freeze(b"ab", b"d").unwrap();
+            backend.write(vec![(key("ab"), None), (key("c"), Some(key("later")))]).unwrap();
             backend.write(vec![(PROGRESS_KEY, Some(key("far")))]).unwrap();
             backend.flush().unwrap();
+            let frozen: Vec<_> = frozen.map(Result::unwrap).collect();
+            assert_eq!(frozen, [(key("ab"), key("ab")), (key("b"), key("new"))]);
             assert_eq!(backend.settled().unwrap(), Some(key("far")));
             assert_eq!(backend.write_activity(), None);
         });

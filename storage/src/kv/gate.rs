@@ -5,7 +5,7 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
 use bytes::Bytes;
 
-use super::backend::{Backend, BackendError, Batch};
+use super::backend::{Backend, BackendError, Batch, FrozenRows};
 
 /// A backend that can be closed for writing.
 pub struct Gate {
@@ -50,6 +50,10 @@ impl Backend for Gate {
 
     fn scan(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<(Bytes, Bytes)>, BackendError> {
         self.inner.scan(from, to, limit)
+    }
+
+    fn freeze(&self, from: &'static [u8], to: &'static [u8]) -> Result<FrozenRows<'_>, BackendError> {
+        self.inner.freeze(from, to)
     }
 
     fn row_bytes(&self) -> Option<u64> {

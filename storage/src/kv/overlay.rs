@@ -1,8 +1,10 @@
 //! Scans a store together with newer writes that are not in it yet.
 
+use std::iter;
+
 use bytes::Bytes;
 
-use super::backend::{BackendError, Row, after};
+use super::backend::{BackendError, FrozenRows, Row, after};
 
 /// Keys and values, in order.
 pub(super) type Rows = Vec<(Bytes, Bytes)>;
@@ -60,6 +62,22 @@ pub(super) fn merged(page: Rows, asked: usize, writes: impl Iterator<Item = Row>
     }
     rows.extend(page);
     rows
+}
+
+/// Merges frozen rows of the store with sorted writes.
+pub(super) fn frozen<'a>(stored: FrozenRows<'a>, writes: impl Iterator<Item = Row> + 'a) -> FrozenRows<'a> {
+    let (mut stored, mut writes) = (stored.peekable(), writes.peekable());
+    Box::new(iter::from_fn(move || {
+        while let Some((key, value)) = writes.next_if(|(key, _)| {
+            stored.peek().is_none_or(|next| next.as_ref().is_ok_and(|(stored_key, _)| key <= stored_key))
+        }) {
+            stored.next_if(|next| next.as_ref().is_ok_and(|(stored_key, _)| *stored_key == key));
+            if let Some(value) = value {
+                return Some(Ok((key, value)));
+            }
+        }
+        stored.next()
+    }))
 }
 
 #[cfg(test)]

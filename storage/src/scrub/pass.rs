@@ -69,8 +69,8 @@ fn total(scrub: &Scrub) -> u64 {
     scrub.chunks.extents_from(0).iter().map(|(_, length)| length).sum()
 }
 
-/// Checks that the rows match the maintained digest. This is not done in steps, because a view that stays frozen for long would delay
-/// writes.
+/// Checks that the rows match the maintained digest. This is not done in steps, because a view that stays frozen for long would keep the
+/// space of replaced rows.
 async fn catalogue(scrub: &Scrub) -> Result<(), Interruption> {
     let (_, found, kept) = scrub.blocking(|scrub| scrub.catalogue.recompute_digest()).await?;
     if found == kept {

@@ -197,17 +197,17 @@ impl Snapshots {
         built
     }
 
-    /// Writes the frozen catalogue to a file. Apply is no longer delayed when this returns.
+    /// Writes the frozen catalogue to a file.
     fn write(&self, catalogue: &Catalogue, path: &Path) -> Result<Arc<dyn File>, SnapshotError> {
-        let mut frozen = catalogue.freeze()?;
+        let frozen = catalogue.freeze()?;
         let meta = Meta::of(frozen.applied(), frozen.digest());
         let mut writer = write::Writer::new(self.files.open(path, Mode::Create)?, frozen.level(), &meta)?;
         let mut digest = Digest::default();
-        while let Some(rows) = frozen.next_page()? {
-            rows.iter().for_each(|(key, value)| digest.add(key, value));
-            rows.iter().try_for_each(|(key, value)| writer.row(key, value))?;
+        for row in frozen {
+            let (key, value) = row?;
+            digest.add(&key, &value);
+            writer.row(&key, &value)?;
         }
-        drop(frozen);
         if digest.to_bytes() != meta.digest {
             // The log must not be cut because of a snapshot that no node could install.
             let what = "its rows do not match its digest: no snapshot is made of them";

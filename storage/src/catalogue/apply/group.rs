@@ -52,7 +52,7 @@ impl Catalogue {
     fn apply_group(&self, group: &[Entry]) -> Result<Vec<Vec<Applied>>, BackendError> {
         // Computed before any lock is taken.
         let (verified, chunks) = self.inline(group);
-        let mut view = self.lock_to_write();
+        let _lock = self.write_lock();
         self.check_whole()?;
         // Held until the batch is written, because the index entry of a chunk must not change meanwhile.
         let _index = self.chunks.lock();
@@ -67,9 +67,6 @@ impl Catalogue {
         self.recently_ended.lock().unwrap_or_else(PoisonError::into_inner).add(ended, collect_number);
         let (batch, head) = draft.finish();
         let results = results?;
-        if let Some(freeze) = view.as_mut() {
-            freeze.save(&batch, &*self.backend)?;
-        }
         // The feed comes first: the store must never be ahead of it.
         if let (Some(feed), Some(first), Some(last)) = (&self.changes, first, group.last()) {
             feed.add(first, &Piece { last: last.at.index, changes });

@@ -30,7 +30,6 @@ use super::Catalogue;
 use super::access::Access;
 use super::apply::draft::Head;
 use super::client_keys::Missing;
-use super::freeze::Freeze;
 use super::rows::{bucket, noncurrent, snapshot};
 use crate::kv::backend::{BackendError, after, prefix_end};
 use crate::kv::transaction::Transaction;
@@ -88,7 +87,7 @@ pub struct Past<'a> {
     head: Arc<Head>,
     access: Arc<Access>,
     by: u64,
-    _apply_waits: MutexGuard<'a, Option<Freeze>>,
+    _apply_waits: MutexGuard<'a, ()>,
 }
 
 impl Catalogue {

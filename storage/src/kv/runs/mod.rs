@@ -5,6 +5,7 @@
 //! - `run`: what is known of a run; `summary`: stores that
 //! - `writer`: writes a run in blocks, which are the rows of the store below; `merged`: reads several runs as one
 //! - `filter`: tells in which runs a key may be; `plan`: which runs are merged; `merge`: does that; `gaps`: lets scans jump over tombstones
+//! - `frozen`: keeps runs for a reader that takes long
 //! - [`on_disk`]: the runs of a data folder
 //!
 //! # Invariants
@@ -15,6 +16,7 @@
 //! - A merge begins only if there is room for the new run beside the runs that it replaces.
 
 mod filter;
+mod frozen;
 mod gaps;
 mod merge;
 mod merged;
@@ -32,12 +34,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
 
 use bytes::{BufMut, Bytes, BytesMut};
 
+use self::frozen::{FrozenRuns, Pins};
 use self::gaps::Gaps;
 use self::merge::{MERGE_SPACE_FACTOR, Merge, STEP_BYTES_RANGE, is_sparse};
 use self::merged::MergedRuns;
 use self::run::{PREFIX_BYTES, Run, key_hash};
 use self::writer::{Writer, block_key};
-use super::backend::{Backend, BackendError, Batch, Row, prefix_end};
+use super::backend::{Backend, BackendError, Batch, FrozenRows, Row, prefix_end, sorted};
 use super::packed;
 
 /// Reserved run number under which the list of runs is stored.
@@ -59,6 +62,7 @@ pub struct Runs {
     runs: RwLock<Vec<Run>>,
     /// Used only while `runs` is locked.
     gaps: Gaps,
+    pins: Pins,
     /// Held during a write.
     work: Mutex<PendingWork>,
     step_bytes_range: (u64, u64),
@@ -100,6 +104,7 @@ impl Runs {
             below,
             runs,
             gaps: Gaps::default(),
+            pins: Pins::default(),
             work,
             step_bytes_range: STEP_BYTES_RANGE,
             free,
@@ -162,19 +167,20 @@ impl Runs {
     fn remove(&self, work: &mut PendingWork, blocks: usize) -> Result<(), BackendError> {
         let mut removed = 0;
         while removed < blocks
-            && let Some(run) = work.former.last()
+            && let Some(at) = work.former.iter().rposition(|run| !self.pins.has(*run))
         {
+            let run = work.former[at];
             let mut page =
-                self.below.scan(&block_key(*run, b""), &block_key(run + 1, b""), REMOVE_BATCH_BLOCKS)?;
+                self.below.scan(&block_key(run, b""), &block_key(run + 1, b""), REMOVE_BATCH_BLOCKS)?;
             page.extend(self.below.scan(
-                &summary::key(*run),
+                &summary::key(run),
                 &summary::key(run + 1),
                 REMOVE_BATCH_BLOCKS - page.len(),
             )?);
             removed += page.len();
             self.progress.fetch_add(1, Ordering::Relaxed);
             if page.len() < REMOVE_BATCH_BLOCKS {
-                work.former.pop();
+                work.former.remove(at);
             }
             self.below.write(page.into_iter().map(|(block_key, _)| (block_key, None)).collect())?;
         }
@@ -233,6 +239,10 @@ impl Backend for Runs {
         Ok(rows)
     }
 
+    fn freeze(&self, from: &'static [u8], to: &'static [u8]) -> Result<FrozenRows<'_>, BackendError> {
+        Ok(Box::new(FrozenRuns::new(self, from, to)?))
+    }
+
     fn tidy(&self) -> Result<bool, BackendError> {
         let mut work = self.work();
         let step = work.merge.as_ref().map_or(0, |merge| merge.step);
@@ -259,14 +269,6 @@ impl Backend for Runs {
     fn write_activity(&self) -> Option<u64> {
         self.work.try_lock().is_err().then(|| self.progress.load(Ordering::Relaxed))
     }
-}
-
-/// Sorts the rows of a batch by key, and keeps the last one of each key.
-fn sorted(mut batch: Batch) -> Batch {
-    batch.reverse();
-    batch.sort_by(|one, other| one.0.cmp(&other.0));
-    batch.dedup_by(|earlier, last| earlier.0 == last.0);
-    batch
 }
 
 /// Returns the run numbers that follow this prefix in keys of the store.

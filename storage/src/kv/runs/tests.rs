@@ -67,6 +67,38 @@ fn reads_as_one() {
     assert!(blocks.all(|(at, _)| known.contains(&u32::from_be_bytes(*at.first_chunk().unwrap()))));
 }
 
+/// Frozen rows are read a few at a time, with waiting writes on top, while merges replace all their runs. Only those runs are kept meanwhile.
+#[test]
+fn frozen_while_merged() {
+    let random = &mut SmallRng::seed_from_u64(4);
+    let (runs, model) = (Arc::new(open(Arc::<Memory>::default())), Memory::default());
+    let store = WriteBehind::new(runs.clone()).unwrap();
+    let mut write = |batches: usize| {
+        for _ in 0..batches {
+            let written = batch(random);
+            model.write(written.clone()).unwrap();
+            store.write(written).unwrap();
+            if random.random_ratio(1, 3) {
+                store.flush().unwrap();
+            }
+        }
+    };
+    let mut kept = 0;
+    for _ in 0..5 {
+        write(50);
+        let before = model.scan(&[2], &[18], usize::MAX).unwrap();
+        let frozen = store.freeze(&[2], &[18]).unwrap().inspect(|_| {
+            write(1);
+            let work = runs.work();
+            assert!(work.former.iter().all(|run| runs.pins.has(*run)));
+            kept = kept.max(work.former.len());
+        });
+        assert!(frozen.map(Result::unwrap).eq(before));
+    }
+    write(50);
+    assert!(kept > 5 && runs.work().former.is_empty(), "{kept}");
+}
+
 /// While a merge takes hundreds of writes, the newer runs are merged among themselves. Their tombstones still hide older rows.
 #[test]
 fn during_a_long_merge() {

@@ -8,6 +8,7 @@ mod recent;
 #[cfg(test)]
 mod tests;
 
+use std::iter;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, RwLock};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
@@ -16,7 +17,7 @@ use bytes::Bytes;
 use gossamer_records::limits::{STOP, WRITE_BEHIND_BYTES};
 
 use self::recent::PendingWrites;
-use super::backend::{Backend, BackendError, Batch, PROGRESS_KEY};
+use super::backend::{Backend, BackendError, Batch, FrozenRows, PROGRESS_KEY, sorted};
 use super::overlay;
 use super::packed::Packed;
 
@@ -299,6 +300,17 @@ impl Backend for WriteBehind {
             }
             Ok((rows, end))
         })
+    }
+
+    fn freeze(&self, from: &'static [u8], to: &'static [u8]) -> Result<FrozenRows<'_>, BackendError> {
+        // Taken first: a batch that is dropped from memory meanwhile is then seen twice, instead of never.
+        let waiting = self.shared.state().recent.oldest(usize::MAX);
+        // Sorted when the first row is read, because writers wait during this call.
+        let writes = iter::once_with(move || {
+            let rows = waiting.iter().flat_map(|batch| batch.offsets().map(|at| batch.row(at)));
+            sorted(rows.filter(|(key, _)| (from..to).contains(&&key[..])).collect())
+        });
+        Ok(overlay::frozen(self.shared.below.freeze(from, to)?, writes.flatten()))
     }
 
     fn stop_tidying(&self) {
