@@ -3,7 +3,7 @@
 //! # Layout
 //! - [`backend`]: the map, and what it promises; implemented by [`sled_backend`] and [`memory`]
 //! - [`write_behind`]: combines many batches into one; [`runs`]: keeps rows in sorted runs, so that sled has less to do; `packed`: the
-//!   encoding of rows that `write_behind` and `runs` share
+//!   encoding of rows that `write_behind` and `runs` share; `gaps`: lets the scans of both jump over removed rows
 //! - [`gate`]: closes the map at shutdown; `shrinking`: returns the space of sled's file
 //! - [`transaction`]: a batch that can read its own writes; `overlay`: merges pending writes into what a store holds
 //!
@@ -11,6 +11,7 @@
 //! - The map may not survive a machine crash. Everything in it can be rebuilt.
 
 pub mod backend;
+mod gaps;
 pub mod gate;
 pub mod memory;
 mod overlay;

@@ -6,6 +6,7 @@ use bytes::Bytes;
 
 use super::writer::block_key;
 use crate::kv::backend::{Backend, BackendError, Row, after};
+use crate::kv::gaps::{Gaps, MIN_GAP_TOMBSTONES};
 use crate::kv::packed::Packed;
 
 /// Number of blocks that are read at once, after the first few.
@@ -67,6 +68,34 @@ impl<'a> MergedRuns<'a> {
             }
         }
         Ok(Some(row))
+    }
+
+    /// Returns the next row before `to` that is no tombstone. Jumps over the known gaps, and notes new ones.
+    pub(super) fn next_value(
+        &mut self,
+        gaps: &Gaps,
+        to: &[u8],
+    ) -> Result<Option<(Bytes, Bytes)>, BackendError> {
+        let (mut tombstones, mut first, mut last) = (0_usize, None, Bytes::new());
+        let found = loop {
+            match self.next()?.filter(|(key, _)| key[..] < *to) {
+                None => break None,
+                Some((key, Some(value))) => break Some((key, value)),
+                Some((key, None)) => last = key,
+            }
+            first.get_or_insert_with(|| last.clone());
+            tombstones += 1;
+            if tombstones.is_multiple_of(MIN_GAP_TOMBSTONES)
+                && let Some(end) = gaps.end_of(&last)
+            {
+                self.seek(&end)?;
+            }
+        };
+        if let Some(first) = first.filter(|_| tombstones >= 2 * MIN_GAP_TOMBSTONES) {
+            // Copied, because the key would keep its block in memory.
+            gaps.note(Bytes::copy_from_slice(&first), after(&last));
+        }
+        Ok(found)
     }
 }
 

@@ -4,7 +4,7 @@
 //! # Layout
 //! - `run`: what is known of a run; `summary`: stores that
 //! - `writer`: writes a run in blocks, which are the rows of the store below; `merged`: reads several runs as one
-//! - `filter`: tells in which runs a key may be; `plan`: which runs are merged; `merge`: does that; `gaps`: lets scans jump over tombstones
+//! - `filter`: tells in which runs a key may be; `plan`: which runs are merged; `merge`: does that
 //! - `frozen`: keeps runs for a reader that takes long
 //! - [`on_disk`]: the runs of a data folder
 //!
@@ -17,7 +17,6 @@
 
 mod filter;
 mod frozen;
-mod gaps;
 mod merge;
 mod merged;
 pub mod on_disk;
@@ -35,12 +34,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
 use bytes::{BufMut, Bytes, BytesMut};
 
 use self::frozen::{FrozenRuns, Pins};
-use self::gaps::Gaps;
 use self::merge::{MERGE_SPACE_FACTOR, Merge, STEP_BYTES_RANGE, is_sparse};
 use self::merged::MergedRuns;
 use self::run::{PREFIX_BYTES, Run, key_hash};
 use self::writer::{Writer, block_key};
 use super::backend::{Backend, BackendError, Batch, FrozenRows, Row, prefix_end, sorted};
+use super::gaps::Gaps;
 use super::packed;
 
 /// Reserved run number under which the list of runs is stored.
@@ -232,7 +231,7 @@ impl Backend for Runs {
         let runs = runs.iter().filter(|run| prefix.is_none_or(|hash| run.filter.may_have(hash)));
         let mut merged = MergedRuns::new(&*self.below, runs.map(|run| run.number), from)?;
         while rows.len() < limit
-            && let Some((key, value)) = self.gaps.next_value(&mut merged, to)?
+            && let Some((key, value)) = merged.next_value(&self.gaps, to)?
         {
             rows.push((Bytes::copy_from_slice(&key), Bytes::copy_from_slice(&value)));
         }

@@ -18,6 +18,7 @@ use gossamer_records::limits::{STOP, WRITE_BEHIND_BYTES};
 
 use self::recent::PendingWrites;
 use super::backend::{Backend, BackendError, Batch, FrozenRows, PROGRESS_KEY, sorted};
+use super::gaps::{Gaps, MIN_GAP_TOMBSTONES};
 use super::overlay;
 use super::packed::Packed;
 
@@ -61,6 +62,8 @@ struct WriteBuffer {
 #[derive(Default)]
 struct BufferState {
     recent: PendingWrites,
+    /// Where buffered removals hide many rows of the store.
+    gaps: Gaps,
     /// The value of [`PROGRESS_KEY`] in the store.
     settled: Option<Bytes>,
     /// Whether batches are being passed to the store.
@@ -237,7 +240,11 @@ impl WriteBuffer {
         while batches > 0 {
             let some = batches.min(DROP_STEP_BATCHES);
             let _no_page = self.pages.write().unwrap_or_else(PoisonError::into_inner);
-            self.state().recent.forget(some);
+            let mut state = self.state();
+            state.recent.forget(some);
+            if state.recent.bytes() == 0 {
+                state.gaps = Gaps::default();
+            }
             batches -= some;
         }
     }
@@ -271,13 +278,14 @@ impl Backend for WriteBehind {
     }
 
     fn write(&self, batch: Batch) -> Result<(), BackendError> {
-        let batch = Packed::new(&batch);
+        let packed = Packed::new(&batch);
         let full =
             |state: &mut BufferState| state.recent.bytes() > WRITE_BEHIND_BYTES && state.failed.is_none();
         let room = self.shared.moved.wait_while(self.shared.state(), full);
         let mut state = room.unwrap_or_else(PoisonError::into_inner);
         state.check()?;
-        state.recent.add(batch);
+        state.recent.add(packed);
+        state.gaps.forget_around(batch.iter().filter(|(_, value)| value.is_some()).map(|(key, _)| key));
         if state.recent.bytes() >= WRITE_BACK_THRESHOLD_BYTES {
             self.shared.moved.notify_all();
         }
@@ -294,11 +302,16 @@ impl Backend for WriteBehind {
             let writes =
                 state.recent.range(from, &end).inspect(|(_, value)| removals += usize::from(value.is_none()));
             let rows = overlay::merged(page, asked, writes);
+            let first = rows.first().map_or(&end, |(key, _)| key);
+            if removals >= MIN_GAP_TOMBSTONES && *from < first[..] {
+                state.gaps.note(Bytes::copy_from_slice(from), first.clone());
+            }
             if removals >= MAX_SKIPPED_REMOVALS {
                 (removals, state.hurried_upto) = (0, state.recent.written());
                 self.shared.moved.notify_all();
             }
-            Ok((rows, end))
+            let next = state.gaps.end_of(&end).unwrap_or(end);
+            Ok((rows, next))
         })
     }
 

@@ -256,3 +256,72 @@ fn a_store_that_fails() {
         assert!(refused && front.flush().is_err(), "panics: {panics}");
     }
 }
+
+/// Counts the rows that scans take from the store.
+#[derive(Default)]
+struct CountingBackend {
+    rows: Memory,
+    scanned: AtomicUsize,
+}
+
+impl Backend for CountingBackend {
+    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, BackendError> {
+        self.rows.get(key)
+    }
+    fn write(&self, batch: Batch) -> Result<(), BackendError> {
+        self.rows.write(batch)
+    }
+    fn scan(&self, from: &[u8], to: &[u8], limit: usize) -> Result<overlay::Rows, BackendError> {
+        let rows = self.rows.scan(from, to, limit)?;
+        self.scanned.fetch_add(rows.len(), Ordering::Relaxed);
+        Ok(rows)
+    }
+    fn flush(&self) -> Result<(), BackendError> {
+        Ok(())
+    }
+}
+
+fn rows(numbers: std::ops::Range<u16>, value: Option<&Bytes>) -> Batch {
+    numbers.map(|number| (Bytes::copy_from_slice(&number.to_be_bytes()), value.cloned())).collect()
+}
+
+/// While a folder is deleted, a scan reads the rows that were removed since the last one, and not all that the store still has.
+#[test]
+fn removed_rows_are_crossed_once() {
+    let below = Arc::<CountingBackend>::default();
+    below.write(rows(0..20_001, Some(&Bytes::new()))).unwrap();
+    let front = WriteBehind::new(below.clone()).unwrap();
+    let _nothing_is_passed_on = front.shared.passing.lock().unwrap();
+    for end in (200..=20_000_u16).step_by(200) {
+        front.write(rows(end - 200..end, None)).unwrap();
+        assert_eq!(front.scan(b"", b"\xff", 1).unwrap()[0].0[..], end.to_be_bytes());
+    }
+    let scanned = below.scanned.load(Ordering::Relaxed);
+    assert!(scanned < 100_000, "{scanned} rows");
+}
+
+/// Stretches of rows are removed and passed on, and rows appear in them again.
+#[test]
+fn gaps_hide_nothing() {
+    let random = &mut SmallRng::seed_from_u64(2);
+    let (front, model) = (WriteBehind::new(Arc::<Memory>::default()).unwrap(), Memory::default());
+    for round in 0..3000_u16 {
+        let (first, value) = (random.random_range(0..2000), Bytes::copy_from_slice(&round.to_be_bytes()));
+        let written = match round % 30 {
+            0 => rows(0..2400, Some(&value)),
+            _ if random.random() => rows(first..first + random.random_range(1..400), None),
+            _ => rows(first..first + 1, Some(&value)),
+        };
+        model.write(written.clone()).unwrap();
+        front.write(written).unwrap();
+        if round % 30 == 0 || random.random_ratio(1, 4) {
+            front.shared.write_back_some(u64::MAX, 1).unwrap();
+        }
+        for _ in 0..4 {
+            let [from, to] =
+                [0..2000, 1000..2500].map(|range| random.random_range::<u16, _>(range).to_be_bytes());
+            let limit = random.random_range(1..5);
+            assert_eq!(front.scan(&from, &to, limit).unwrap(), model.scan(&from, &to, limit).unwrap());
+        }
+    }
+}

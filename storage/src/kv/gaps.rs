@@ -10,12 +10,11 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 
-use super::merged::MergedRuns;
-use crate::kv::backend::{BackendError, after};
+use super::backend::after;
 
 /// Number of successive tombstones after which a scan asks for a gap, and by which it must go on to note one. A jump reads a block of
 /// each run, which takes about as long as skipping these.
-const MIN_GAP_TOMBSTONES: usize = 64;
+pub(super) const MIN_GAP_TOMBSTONES: usize = 64;
 /// With so many gaps, all are forgotten.
 const MAX_GAPS: usize = 1024;
 
@@ -24,43 +23,13 @@ const MAX_GAPS: usize = 1024;
 pub(super) struct Gaps(Mutex<BTreeMap<Bytes, Bytes>>);
 
 impl Gaps {
-    /// Returns the next row before `to` that is no tombstone.
-    pub(super) fn next_value(
-        &self,
-        rows: &mut MergedRuns<'_>,
-        to: &[u8],
-    ) -> Result<Option<(Bytes, Bytes)>, BackendError> {
-        let (mut tombstones, mut first, mut last) = (0_usize, None, Bytes::new());
-        let found = loop {
-            match rows.next()?.filter(|(key, _)| key[..] < *to) {
-                None => break None,
-                Some((key, Some(value))) => break Some((key, value)),
-                Some((key, None)) => last = key,
-            }
-            first.get_or_insert_with(|| last.clone());
-            tombstones += 1;
-            if tombstones.is_multiple_of(MIN_GAP_TOMBSTONES)
-                && let Some(end) = self.end_of(&last)
-            {
-                rows.seek(&end)?;
-            }
-        };
-        if let Some(first) = first.filter(|_| tombstones >= 2 * MIN_GAP_TOMBSTONES) {
-            // Copied, because the key would keep its block in memory.
-            self.note(Bytes::copy_from_slice(&first), after(&last));
-        }
-        Ok(found)
-    }
-
     /// Returns the end of a gap that contains `key`.
-    fn end_of(&self, key: &Bytes) -> Option<Bytes> {
-        let gaps = self.locked();
-        let next = gaps.range::<Bytes, _>((Excluded(key), Unbounded)).next();
-        next.filter(|(_, first)| *first <= key).map(|(end, _)| end.clone())
+    pub(super) fn end_of(&self, key: &Bytes) -> Option<Bytes> {
+        end_of(&self.locked(), key)
     }
 
     /// Notes a gap, and joins it with those that it touches.
-    fn note(&self, mut first: Bytes, mut end: Bytes) {
+    pub(super) fn note(&self, mut first: Bytes, mut end: Bytes) {
         let mut gaps = self.locked();
         for (its_end, its_first) in
             gaps.extract_if(first.clone().., |_, its_first| *its_first <= end).collect::<Vec<_>>()
@@ -89,8 +58,23 @@ impl Gaps {
         }
     }
 
+    /// Forgets the gaps that contain keys which have just got a value. Unlike [`Gaps::fill`], takes no time for the other gaps.
+    pub(super) fn forget_around<'a>(&self, keys: impl Iterator<Item = &'a Bytes>) {
+        let mut gaps = self.locked();
+        for key in keys {
+            if let Some(end) = end_of(&gaps, key) {
+                gaps.remove(&end);
+            }
+        }
+    }
+
     fn locked(&self) -> MutexGuard<'_, BTreeMap<Bytes, Bytes>> {
         // Every change leaves it valid.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+fn end_of(gaps: &BTreeMap<Bytes, Bytes>, key: &Bytes) -> Option<Bytes> {
+    let next = gaps.range::<Bytes, _>((Excluded(key), Unbounded)).next();
+    next.filter(|(_, first)| *first <= key).map(|(end, _)| end.clone())
 }
