@@ -23,6 +23,13 @@ const REVIEW_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_DELAY: Duration = Duration::from_secs(10);
 /// How long readers may delay the cutting of an extent. A slower one has to ask for its chunk again.
 const READER_PATIENCE: Duration = Duration::from_secs(5);
+/// Number of deferred chunks in one step, whose pages have to fit in the cache, and the pause after it.
+const TAG_STEP_CHUNKS: usize = 64;
+const TAG_STEP_PAUSE: Duration = Duration::from_millis(1);
+/// After a round through the deferred chunks, more are gathered for this many times as long as it took. The more there are, the more of
+/// them share a page of the store.
+const GATHER_FACTOR: u32 = 2;
+const MAX_GATHER_TIME: Duration = Duration::from_secs(10);
 
 /// Frees the chunks that the applied Collects allow to be freed, and returns their space as urgently as it is needed. Runs until shutdown.
 pub async fn run(world: World, chunks: Arc<Chunks>, shutdown: CancellationToken) {
@@ -47,6 +54,28 @@ pub async fn run(world: World, chunks: Arc<Chunks>, shutdown: CancellationToken)
     tokio::select! {
         () = shutdown.cancelled() => {}
         () = work => {}
+        () = tag_deferred(&world, &chunks) => {}
+    }
+}
+
+/// Tags the deferred chunks in rounds. Runs for ever.
+async fn tag_deferred(world: &World, chunks: &Arc<Chunks>) {
+    loop {
+        chunks.deferred_due().notified().await;
+        let (began, mut after) = (Instant::now(), None);
+        let pause = loop {
+            match step(world, chunks, move |chunks| chunks.tag_deferred(after, TAG_STEP_CHUNKS)).await {
+                Ok(None) => break (began.elapsed() * GATHER_FACTOR).min(MAX_GATHER_TIME),
+                Ok(last) => after = last,
+                Err(error) => {
+                    tracing::warn!(%error, "looking for unused chunks stopped early");
+                    chunks.deferred_due().notify_one();
+                    break RETRY_DELAY;
+                }
+            }
+            sleep(TAG_STEP_PAUSE).await;
+        };
+        sleep(pause).await;
     }
 }
 

@@ -48,12 +48,12 @@ impl Chunks {
         Ok(absent)
     }
 
-    /// Returns whether the chunks of a large file that was released still have to lose their references.
+    /// Returns whether the chunks of a record that was released still have to lose their references, or to get their tags.
     pub fn is_dereferencing(&self) -> Result<bool, BackendError> {
+        // A list may leave deferred chunks when it ends, so it is looked at first.
         let lists = self.backend.scan(b"X", &rows::end(b'X'), PAGE_LISTS)?;
-        Ok(lists
-            .iter()
-            .any(|(_, state)| matches!(rows::read_list_progress(state), Ok(ListProgress::Dereference(_)))))
+        let is_released = |state| matches!(rows::read_list_progress(state), Ok(ListProgress::Dereference(_)));
+        Ok(lists.iter().any(|(_, state)| is_released(state)) || !self.deferred.is_empty())
     }
 
     /// Returns the hashes in one chunk of a hash list, or none if this node lacks it.

@@ -7,6 +7,7 @@
 //! - [`space`]: whether a write fits; [`reserve`]: how much has to stay free
 //! - [`index`]: put, get, pin, forget; [`rows`]: keys and values; [`lock`]: serializes changes of rows
 //! - [`references`]: which records name which chunks; [`lists`]: references from hash lists; [`reset`]: removes all references
+//! - [`deferred`]: tags the chunks of a large catalogue later, many at a time
 //! - [`refused`]: log entries whose bytes did not fit on the disk
 //! - [`share`]: which bulk chunks this node has to store, and which it may drop
 //! - [`probe`]: whether the disk takes a file now
@@ -20,8 +21,9 @@
 //!
 //! # Invariants
 //! - The index can be lost at any time, because extents describe themselves. A row that points to a chunk is written after the chunk.
-//! - A chunk without a reference has a tag: the number of the last Collect when the chunk was stored, pinned or released. It is freed only
-//!   after a Collect with a number of at least tag + 2 was applied and this process has replayed the log that existed at its start.
+//! - A chunk without a reference has a tag, or is about to get one: the number of the last Collect when the chunk was stored, pinned or
+//!   released. It is freed only after a Collect with a number of at least tag + 2 was applied and this process has replayed the log that
+//!   existed at its start.
 //! - Nothing is freed while a hash list that a record names has not been expanded, because it may name any chunk.
 //! - Extents before the `durable_below` of any header contain no torn record with a valid header: the first start after the power loss has
 //!   voided it.
@@ -35,6 +37,7 @@ mod append;
 mod arriving;
 mod attach;
 mod compact;
+mod deferred;
 mod disk;
 mod drain;
 mod free;
@@ -229,6 +232,7 @@ pub struct Chunks {
     pressure: [Mutex<pressure::Pressure>; 2],
     undo: Mutex<shortfall::UndoAccount>,
     unreferenced: Mutex<unreferenced::Unreferenced>,
+    deferred: deferred::Deferred,
     refused: refused::RefusedEntries,
     share: Mutex<share::Share>,
     counts: Counts,
@@ -290,6 +294,7 @@ impl Chunks {
             pressure: Default::default(),
             undo: Mutex::default(),
             unreferenced: Mutex::default(),
+            deferred: deferred::Deferred::default(),
             refused: refused::RefusedEntries::default(),
             share: Mutex::default(),
             counts: Counts::default(),

@@ -133,6 +133,7 @@ impl Chunks {
 
     /// Returns the error for a write of `bytes` that does not fit, and starts to make room for it.
     pub(super) fn refusal(&self, pool: Pool, free: u64, bytes: u64) -> ChunkError {
+        self.suspend_deferring();
         // Bytes move from old records through hash lists to garbage, and are read in that order.
         let retained = self.retained();
         let is_dereferencing = self.is_dereferencing().unwrap_or(false);

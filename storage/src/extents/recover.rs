@@ -289,6 +289,14 @@ impl Chunks {
             let Some((last, _)) = page.last() else { break };
             after = Some(*last);
         }
+        self.deferred.clear();
+        let mut after = None;
+        loop {
+            let page = self.page(b'D', after.as_ref(), PAGE_ROWS)?;
+            let Some((last, _)) = page.last() else { break };
+            self.deferred.add(page.len());
+            after = Some(*last);
+        }
         let mut unexpanded = 0;
         let mut from = Bytes::from_static(b"X");
         loop {

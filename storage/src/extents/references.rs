@@ -180,6 +180,9 @@ impl Chunks {
         let reference = rows::reference(hash, owner);
         let removed = if self.is_placed() { txn.get(&reference)? } else { None };
         txn.remove(reference.clone());
+        if self.try_defer(txn, hash)? {
+            return Ok(());
+        }
         // Checks newer references first. When a file is overwritten with the same content, or many names of one content are
         // removed, older references leave deleted rows behind, which a scan from the start would have to skip each time.
         let other = match txn.scan(&reference, &rows::beyond(b'R', Some(hash)), 1)?.pop() {
@@ -190,6 +193,16 @@ impl Chunks {
             let may_be_bulk_now = removed.is_some_and(|removed| removed.is_empty()) && !other.is_empty();
             return if may_be_bulk_now { self.reconcile(txn, hash) } else { Ok(()) };
         }
+        self.release_chunk(txn, hash, removed.and_then(|removed| rows::read_bulk_length(&removed)))
+    }
+
+    /// Tags a chunk that no record names any more. `bulk_length` is what its last reference said.
+    pub(super) fn release_chunk(
+        &self,
+        txn: &mut Transaction<'_>,
+        hash: &Hash,
+        bulk_length: Option<u32>,
+    ) -> Result<(), BackendError> {
         if self.is_placed() {
             self.set_surplus(txn, hash, None)?;
         }
@@ -200,7 +213,7 @@ impl Chunks {
                 locked(&self.unreferenced).release(number, rows::read_location(&location)?.span());
             }
             txn.set(tag, rows::number(number));
-        } else if let Some(length) = removed.and_then(|removed| rows::read_bulk_length(&removed))
+        } else if let Some(length) = bulk_length
             && !self.is_assigned(hash)
         {
             locked(&self.unreferenced).release_elsewhere(length.into());

@@ -19,7 +19,7 @@ impl Chunks {
         self.counts.grace.store(GRACE_COLLECTS, Ordering::Relaxed);
         // Rows of each kind are added only because of a row of the previous kind, so in this order no removed row comes back: lists are
         // expanded into references, and look-ups add M rows for chunks with references.
-        for kind in *b"XRMS" {
+        for kind in *b"XDRMS" {
             self.remove_rows(kind)?;
         }
         let mut after = None;
@@ -45,6 +45,7 @@ impl Chunks {
             let page = self.backend.scan(&from, &rows::end(kind), PAGE_ROWS)?;
             let Some((last, _)) = page.last() else {
                 match kind {
+                    b'D' => self.deferred.clear(),
                     b'M' => self.counts.health.reset(),
                     b'S' => locked(&self.share).reset(),
                     b'X' => self.counts.unexpanded.store(0, Ordering::Relaxed),

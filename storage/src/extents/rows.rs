@@ -5,6 +5,7 @@
 //! | `L` hash | extent, offset, length | location of a chunk |
 //! | `R` hash version ordinal | length, if the reference is bulk | a record names this chunk |
 //! | `U` hash | collect number | the chunk is held, and no record names it |
+//! | `D` hash | | the chunk has lost a reference, and may need a U row |
 //! | `M` hash | length, flags: 1 damaged, 2 bulk | the chunk is wanted, but not held or not yet durable |
 //! | `S` hash | bytes | the chunk is named and held, but not wanted |
 //! | `X` version ordinal hash | kind, position | a hash list whose references have to be added or removed |

@@ -142,6 +142,7 @@ async fn trim(lead: &Lead, bucket: &str, bytes: u64, margin: u64, term: u64) -> 
         let at_least = v1::Usage { records: 0, bytes: bytes + margin - freed };
         let released = propose(lead, early_trim(bucket, at_least), term).await?;
         while read(lead, |_, chunks| chunks.is_dereferencing()).await? {
+            lead.chunks.suspend_deferring();
             sleep(DEREFERENCE_POLL_INTERVAL).await;
         }
         freed = lead.chunks.released_bytes() - before;

@@ -1,6 +1,7 @@
 //! Tests the chunk store on real files with a map in memory, and with disks that fill up or fail on demand.
 
 mod damage;
+mod deferred;
 mod inventory;
 mod lists;
 mod model;
@@ -143,6 +144,8 @@ pub(crate) struct Fixture {
     pub(crate) backend: Arc<Memory>,
     pub(crate) faults: Arc<Faults>,
     pub(crate) world: World,
+    /// Whether the backend claims to be so large that tags are deferred.
+    is_large: bool,
 }
 
 impl Fixture {
@@ -150,7 +153,13 @@ impl Fixture {
         let faults = Arc::new(Faults::default());
         let files = Arc::new(FaultyFiles(Arc::clone(&faults)));
         let world = World { files, blocking: Blocking::Inline, ..World::real() };
-        Fixture { folder: tempfile::tempdir().unwrap(), backend: Arc::default(), faults, world }
+        Fixture {
+            folder: tempfile::tempdir().unwrap(),
+            backend: Arc::default(),
+            faults,
+            world,
+            is_large: false,
+        }
     }
 
     /// Opens the chunks with small extents, so that there are many.
@@ -164,7 +173,9 @@ impl Fixture {
     }
 
     pub(crate) fn open_with(&self, config: Config) -> Arc<Chunks> {
-        self.try_open(self.backend.clone(), config).unwrap()
+        let backend = self.backend.clone();
+        self.try_open(if self.is_large { Arc::new(deferred::Large(backend)) } else { backend }, config)
+            .unwrap()
     }
 
     fn try_open(&self, backend: Arc<dyn Backend>, config: Config) -> Result<Arc<Chunks>, super::ChunkError> {

@@ -45,7 +45,7 @@ impl Model {
 }
 
 fn random_step(fixture: &Fixture, chunks: &mut Arc<Chunks>, model: &mut Model, random: &mut SmallRng) {
-    match random.random_range(0..20) {
+    match random.random_range(0..if fixture.is_large { 22 } else { 20 }) {
         0..9 => {
             let count = random.random_range(1..6);
             let mut some = || chunk(random.random_range(0..200), random.random_range(1..900));
@@ -97,7 +97,8 @@ fn random_step(fixture: &Fixture, chunks: &mut Arc<Chunks>, model: &mut Model, r
             let limbo = model.contents.keys().filter(|hash| !named.contains(hash));
             limbo.for_each(|hash| assert!(chunks.has(hash).unwrap()));
         }
-        _ => reopen(fixture, chunks, model, random.random()),
+        19 => reopen(fixture, chunks, model, random.random()),
+        _ => drop(chunks.tag_deferred(Some(Hash::of(&[random.random()])), 4).unwrap()),
     }
 }
 
@@ -117,11 +118,11 @@ fn reopen(fixture: &Fixture, chunks: &mut Arc<Chunks>, model: &mut Model, lost: 
     model.tags.values_mut().for_each(|tag| *tag = model.collect);
 }
 
-/// Mixes puts, references, removals, Collects with compaction, and restarts with and without the index.
+/// Mixes puts, references, removals, Collects with compaction, and restarts with and without the index. Some seeds defer tags.
 #[test]
 fn random_work_loses_nothing_and_frees_the_rest() {
-    for seed in 0..12 {
-        let fixture = Fixture::new();
+    for seed in 0..20 {
+        let fixture = Fixture { is_large: seed >= 12, ..Fixture::new() };
         let mut chunks = fixture.open();
         chunks.replayed();
         let mut model = Model::default();
@@ -135,11 +136,19 @@ fn random_work_loses_nothing_and_frees_the_rest() {
             random_step(&fixture, &mut chunks, &mut model, &mut random);
         }
         model.check(&chunks);
+        chunks.tag_deferred(None, usize::MAX).unwrap();
+        let is_decided = |hash| is_tagged(&chunks, hash) || chunks.is_referenced(hash).unwrap();
+        assert!(
+            model.contents.keys().filter(|hash| chunks.has(hash).unwrap()).all(is_decided),
+            "seed {seed}"
+        );
+        assert!(!chunks.is_dereferencing().unwrap());
         reopen(&fixture, &mut chunks, &mut model, true);
         model.check(&chunks);
         for (version, hashes) in std::mem::take(&mut model.files) {
             fixture.dereference(&chunks, version, &hashes, 0);
         }
+        chunks.tag_deferred(None, usize::MAX).unwrap();
         (1..=2).for_each(|more| fixture.collect(&chunks, model.collect + more));
         assert_eq!((chunks.stored_bytes(), chunks.missing_count()), (0, 0), "seed {seed}");
         assert!(fixture.extents().len() <= 1, "seed {seed}");
