@@ -114,8 +114,9 @@ impl Upkeep {
         if is_urgent || self.collected.elapsed() >= lead.config.collect_every {
             (self.collected, self.early_collects) = (Instant::now(), self.early_collects.saturating_sub(1));
             let changed = lead.catalogue.applied().at.map(|at| at.index) != self.collected_at;
-            self.idle_collects = if changed { 0 } else { self.idle_collects + 1 };
-            if is_urgent || self.idle_collects < COLLECTS_AFTER_CHANGE {
+            // Regular Collects follow urgent ones, for nodes that were slower to tag their chunks.
+            self.idle_collects = if changed || is_urgent { 0 } else { self.idle_collects + 1 };
+            if self.idle_collects < COLLECTS_AFTER_CHANGE {
                 let number = lead.catalogue.collect_number() + 1;
                 propose(lead, command::Kind::Collect(v1::Collect { number }), term).await?;
                 self.collected_at = lead.catalogue.applied().at.map(|at| at.index);
@@ -133,6 +134,8 @@ impl Upkeep {
             && self.collected.elapsed() >= MASS_DELETION_COLLECT_INTERVAL
             && knows_uploads
             && !lead.chunks.holds_uploads()
+            // Only Collects after its tag free a chunk.
+            && !lead.chunks.has_deferred()
     }
 
     /// Returns whether a voter is short of room that a Collect would free or most files are gone, and the last one is long enough ago.

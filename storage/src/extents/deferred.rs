@@ -34,10 +34,6 @@ pub(super) struct Deferred {
 }
 
 impl Deferred {
-    pub(super) fn is_empty(&self) -> bool {
-        self.count.load(Ordering::Relaxed) == 0
-    }
-
     pub(super) fn add(&self, chunks: usize) {
         self.count.fetch_add(chunks as u64, Ordering::Relaxed);
         self.due.notify_one();
@@ -52,6 +48,11 @@ impl Chunks {
     /// Defers nothing for a while, so that [`Chunks::is_dereferencing`] becomes false even while files are deleted.
     pub fn suspend_deferring(&self) {
         *locked(&self.deferred.suspended_at) = Some(Instant::now());
+    }
+
+    /// Returns whether chunks wait for their tags. Does not block.
+    pub fn has_deferred(&self) -> bool {
+        self.deferred.count.load(Ordering::Relaxed) > 0
     }
 
     /// Signals that [`Chunks::tag_deferred`] has work.

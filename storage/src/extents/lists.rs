@@ -53,7 +53,7 @@ impl Chunks {
         // A list may leave deferred chunks when it ends, so it is looked at first.
         let lists = self.backend.scan(b"X", &rows::end(b'X'), PAGE_LISTS)?;
         let is_released = |state| matches!(rows::read_list_progress(state), Ok(ListProgress::Dereference(_)));
-        Ok(lists.iter().any(|(_, state)| is_released(state)) || !self.deferred.is_empty())
+        Ok(lists.iter().any(|(_, state)| is_released(state)) || self.has_deferred())
     }
 
     /// Returns the hashes in one chunk of a hash list, or none if this node lacks it.
