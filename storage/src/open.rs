@@ -55,6 +55,8 @@ pub enum BackendKind {
     Sled,
     /// A map in memory: rebuilt from snapshot and log at every start. For the simulation.
     Memory,
+    /// The same, but treated like a catalogue of millions of files.
+    LargeMemory,
 }
 
 /// Why the stores of a folder cannot be opened.
@@ -314,9 +316,10 @@ fn open_backend(
     log_end: u64,
 ) -> Result<(Arc<dyn Backend>, Arc<Changes>), BackendError> {
     let world = &config.world;
-    if config.backend == BackendKind::Memory {
-        let store: Arc<dyn Backend> = Arc::new(Memory::default());
-        return Ok((store, Changes::in_memory()));
+    match config.backend {
+        BackendKind::Memory => return Ok((Arc::new(Memory::default()), Changes::in_memory())),
+        BackendKind::LargeMemory => return Ok((Arc::new(Memory::large()), Changes::in_memory())),
+        BackendKind::Sled => {}
     }
     if !trusted {
         tracing::info!("the catalogue is not trusted, and is built anew");

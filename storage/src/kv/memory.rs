@@ -12,9 +12,15 @@ use super::backend::{Backend, BackendError, Batch};
 #[derive(Default)]
 pub struct Memory {
     rows: Mutex<BTreeMap<Bytes, Bytes>>,
+    claimed_bytes: Option<u64>,
 }
 
 impl Memory {
+    /// Returns an empty map that claims a terabyte of rows, so that it is treated as a large catalogue is.
+    pub fn large() -> Self {
+        Memory { claimed_bytes: Some(1 << 40), ..Memory::default() }
+    }
+
     fn rows(&self) -> MutexGuard<'_, BTreeMap<Bytes, Bytes>> {
         // No code that holds this lock can panic halfway through a batch.
         self.rows.lock().unwrap_or_else(PoisonError::into_inner)
@@ -45,6 +51,10 @@ impl Backend for Memory {
         let rows = self.rows();
         let found = rows.range::<[u8], _>(range).take(limit);
         Ok(found.map(|(key, value)| (key.clone(), value.clone())).collect())
+    }
+
+    fn row_bytes(&self) -> Option<u64> {
+        self.claimed_bytes
     }
 
     fn flush(&self) -> Result<(), BackendError> {

@@ -153,7 +153,7 @@ impl Server {
         config.neighbours = false;
         config.provision = setup.provision(host);
         config.trust = Trust::Insecure;
-        config.backend = BackendKind::Memory;
+        config.backend = if setup.is_large { BackendKind::LargeMemory } else { BackendKind::Memory };
         config.collect_every = setup.collect_every;
         config.expire_every = EXPIRY_INTERVAL;
         config.compaction = Compaction {

@@ -49,6 +49,8 @@ pub struct Setup {
     pub arbiter: bool,
     /// Whether the nodes are in three zones.
     pub zones: bool,
+    /// Whether nodes act as with millions of files, and so tag unused chunks later.
+    pub is_large: bool,
 }
 
 impl Setup {
@@ -83,12 +85,18 @@ impl Setup {
             spread: None,
             arbiter: false,
             zones: false,
+            is_large: false,
         }
     }
 
     /// Whether this host's node has chunk disks.
     pub fn has_chunk_disks(&self, host: &str) -> bool {
         self.chunk_disks && self.highest >= level::CHUNK_DISKS && !(self.older && host == Setup::OLDER_HOST)
+    }
+
+    /// Gives a quarter of the seeds a catalogue that counts as large.
+    pub fn with_size_for(self, seed: u64) -> Self {
+        Setup { is_large: matches!(seed % 8, 3 | 4), ..self }
     }
 
     /// Gives a quarter of the seeds `copies N`, an arbiter or both. It draws nothing, so the other seeds are not affected.

@@ -5,32 +5,11 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 
 use super::*;
-use crate::kv::backend::{BackendError, Batch};
-
-pub(super) struct Large(pub(super) Arc<Memory>);
-
-impl Backend for Large {
-    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, BackendError> {
-        self.0.get(key)
-    }
-    fn write(&self, batch: Batch) -> Result<(), BackendError> {
-        self.0.write(batch)
-    }
-    fn scan(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<(Bytes, Bytes)>, BackendError> {
-        self.0.scan(from, to, limit)
-    }
-    fn row_bytes(&self) -> Option<u64> {
-        Some(u64::MAX)
-    }
-    fn flush(&self) -> Result<(), BackendError> {
-        Ok(())
-    }
-}
 
 /// Deferred chunks outlast Collects and a restart. The background task then tags all that are not named again, and later ones, too.
 #[tokio::test(start_paused = true)]
 async fn tagged_in_the_background() {
-    let fixture = Fixture { is_large: true, ..Fixture::new() };
+    let fixture = Fixture { backend: Arc::new(Memory::large()), ..Fixture::new() };
     let chunks = fixture.open();
     let hashes: Vec<_> = (0..600).map(|seed| put(&chunks, seed, 20)).collect();
     fixture.reference(&chunks, 1, &hashes, 0);
@@ -53,7 +32,7 @@ async fn tagged_in_the_background() {
 /// A write that needs the space of deferred chunks is told to wait. For a while, chunks are then tagged at once.
 #[tokio::test(start_paused = true)]
 async fn not_while_room_is_lacking() {
-    let fixture = Fixture { is_large: true, ..Fixture::new() };
+    let fixture = Fixture { backend: Arc::new(Memory::large()), ..Fixture::new() };
     fixture.faults.free.store(1 << 20, Ordering::Relaxed);
     let chunks = fixture.open();
     chunks.replayed();

@@ -144,8 +144,6 @@ pub(crate) struct Fixture {
     pub(crate) backend: Arc<Memory>,
     pub(crate) faults: Arc<Faults>,
     pub(crate) world: World,
-    /// Whether the backend claims to be so large that tags are deferred.
-    is_large: bool,
 }
 
 impl Fixture {
@@ -153,13 +151,7 @@ impl Fixture {
         let faults = Arc::new(Faults::default());
         let files = Arc::new(FaultyFiles(Arc::clone(&faults)));
         let world = World { files, blocking: Blocking::Inline, ..World::real() };
-        Fixture {
-            folder: tempfile::tempdir().unwrap(),
-            backend: Arc::default(),
-            faults,
-            world,
-            is_large: false,
-        }
+        Fixture { folder: tempfile::tempdir().unwrap(), backend: Arc::default(), faults, world }
     }
 
     /// Opens the chunks with small extents, so that there are many.
@@ -173,9 +165,7 @@ impl Fixture {
     }
 
     pub(crate) fn open_with(&self, config: Config) -> Arc<Chunks> {
-        let backend = self.backend.clone();
-        self.try_open(if self.is_large { Arc::new(deferred::Large(backend)) } else { backend }, config)
-            .unwrap()
+        self.try_open(self.backend.clone(), config).unwrap()
     }
 
     fn try_open(&self, backend: Arc<dyn Backend>, config: Config) -> Result<Arc<Chunks>, super::ChunkError> {

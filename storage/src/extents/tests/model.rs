@@ -45,7 +45,7 @@ impl Model {
 }
 
 fn random_step(fixture: &Fixture, chunks: &mut Arc<Chunks>, model: &mut Model, random: &mut SmallRng) {
-    match random.random_range(0..if fixture.is_large { 22 } else { 20 }) {
+    match random.random_range(0..if fixture.backend.row_bytes().is_some() { 22 } else { 20 }) {
         0..9 => {
             let count = random.random_range(1..6);
             let mut some = || chunk(random.random_range(0..200), random.random_range(1..900));
@@ -122,7 +122,8 @@ fn reopen(fixture: &Fixture, chunks: &mut Arc<Chunks>, model: &mut Model, lost: 
 #[test]
 fn random_work_loses_nothing_and_frees_the_rest() {
     for seed in 0..20 {
-        let fixture = Fixture { is_large: seed >= 12, ..Fixture::new() };
+        let backend = Arc::new(if seed < 12 { Memory::default() } else { Memory::large() });
+        let fixture = Fixture { backend, ..Fixture::new() };
         let mut chunks = fixture.open();
         chunks.replayed();
         let mut model = Model::default();
