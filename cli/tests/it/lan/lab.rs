@@ -11,6 +11,10 @@ use crate::program::{CommandResult, PROGRAM};
 
 /// Disk space that nodes here keep free, MiB: less than on a real machine, because test clusters are small.
 pub(super) const RESERVE_MIB: &str = "16";
+/// Runs the command that follows with the date that follows first. A faketime that was killed leaves two files with its process id, at
+/// which a later one with that id would fail.
+pub(super) const FAKETIME: [&str; 4] =
+    ["sh", "-c", r#"rm -f /dev/shm/*faketime_*_$$; exec faketime -m --exclude-monotonic "$@""#, "sh"];
 /// The beginning of the name of the temporary folder that holds all files of a lab.
 pub(super) const FOLDER_PREFIX: &str = "gossamer-lab-";
 

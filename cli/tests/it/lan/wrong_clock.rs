@@ -2,7 +2,7 @@
 
 use gossamer_testbed::{Need, lacks};
 
-use super::lab::{Lab, RESERVE_MIB};
+use super::lab::{FAKETIME, Lab, RESERVE_MIB};
 use crate::content::{self, MIB};
 
 /// The machine joins, because no key and no proof has a date. Once another voter is gone, its vote is needed for every write, and its queue
@@ -16,12 +16,11 @@ fn joins_votes_and_serves() {
     let clients = lab.found("h1", "lab");
     clients.up(&["h2"]);
     let data = lab.path("h3").join("data");
-    let clock = ["faketime", "-m", "--exclude-monotonic", "1970-01-02"];
     let up = ["gossamer", "up", "--dir", data.to_str().unwrap(), "--reserve", RESERVE_MIB];
     lab.spawn(
         "h3",
         "up",
-        &[&clock[..], &up].concat(),
+        &[&FAKETIME[..], &["1970-01-02"], &up].concat(),
         &[("GOSSAMER_TOKEN", &clients.token), ("NO_FAKE_STAT", "1")],
     );
     let status = clients.wait_voters("h4", 3);

@@ -9,7 +9,7 @@ use gossamer_testbed::{Need, lacks};
 use gossamer_world::World;
 
 use super::{LAPTOP, Laptop, lab};
-use crate::lan::lab::RESERVE_MIB;
+use crate::lan::lab::{FAKETIME, RESERVE_MIB};
 
 /// The exit code of curl for a certificate that it does not trust.
 const UNTRUSTED: i32 = 60;
@@ -51,19 +51,8 @@ fn wrong_clocks() {
     let Some(lab) = lab().filter(|_| !lacks(&[Need::Program("faketime")])) else { return };
     let up = |host: &str, date: &str, option: &str| {
         let dir = format!("--dir={}", lab.path(host).join("data").display());
-        let words = [
-            "faketime",
-            "-m",
-            "--exclude-monotonic",
-            date,
-            "gossamer",
-            "up",
-            &dir,
-            "--reserve",
-            RESERVE_MIB,
-            option,
-        ];
-        lab.spawn(host, "up", &words, &[("NO_FAKE_STAT", "1")]);
+        let words = [date, "gossamer", "up", &dir, "--reserve", RESERVE_MIB, option];
+        lab.spawn(host, "up", &[&FAKETIME[..], &words].concat(), &[("NO_FAKE_STAT", "1")]);
     };
     up("h1", "2040-01-02", "--cluster=lab");
     let laptop = Laptop { lab: &lab, clients: super::Clients::new(&lab, lab.token("h1")) };
