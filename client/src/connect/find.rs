@@ -1,5 +1,6 @@
 //! Finds the queue servers of a cluster: at the addresses that were used last, or else by a broadcast.
 
+use std::net::SocketAddrV4;
 use std::time::Duration;
 
 use futures_util::StreamExt;
@@ -14,6 +15,8 @@ use crate::{ConnectError, Progress, Token, Trust, World};
 
 /// How long remembered addresses may take to answer before the LAN is searched. A running machine needs a millisecond.
 pub(super) const HINT_TIMEOUT: Duration = Duration::from_millis(250);
+/// How long they may take while it is searched: this machine or they may just be busy.
+const LATE_HINT_TIMEOUT: Duration = Duration::from_secs(2);
 /// If one queue server is enough, the next one is asked only if the earlier ones have not answered for this long.
 const HEAD_START: Duration = Duration::from_millis(2);
 /// How long to wait for further queue servers after one has answered.
@@ -39,13 +42,13 @@ pub async fn find(
 ) -> Result<Vec<String>, FindError> {
     let token = credentials.token();
     let remembered = HintFile::of_user(&token);
-    let hints = hints(&remembered.read(MAX_HINTS));
-    let (queues, refusals) = answering(&Trust::Cluster(credentials.clone()), hints, wanted).await;
+    let (trust, hints) = (Trust::Cluster(credentials.clone()), hints(&remembered.read(MAX_HINTS)));
+    let (queues, refusals) = answering(&trust, hints, wanted, HINT_TIMEOUT).await;
     if !queues.is_empty() {
         return Ok(queues);
     }
     let config = discovery::Config::new(World::real(), Some(token.clone()));
-    let mut search = Box::pin(discovery::find(config, patience));
+    let mut search = Box::pin(with_hints(discovery::find(config, patience), &trust, &remembered, wanted));
     let found = match tokio::time::timeout(SEARCH_NOTICE_DELAY, &mut search).await {
         Ok(found) => found,
         Err(_) => {
@@ -55,18 +58,56 @@ pub async fn find(
             search.await
         }
     };
-    let found = found.map_err(|error| not_found(&token, patience, &error, &refusals))?;
-    let queues: Vec<String> = found.iter().map(ToString::to_string).collect();
+    found.map_err(|error| not_found(&token, patience, &error, &refusals))
+}
+
+/// Reads and tries the hints again during a search of the LAN, and remembers what that finds. A queue server answers one broadcast a second
+/// from each machine, so of many commands that start together, most depend on the hints that the first one writes.
+async fn with_hints(
+    search: impl Future<Output = Result<Vec<SocketAddrV4>, discovery::FindError>>,
+    trust: &Trust,
+    remembered: &HintFile,
+    wanted: Wanted,
+) -> Result<Vec<String>, discovery::FindError> {
+    let try_hints = || async {
+        let (queues, _) = answering(trust, remembered.read(MAX_HINTS), wanted, LATE_HINT_TIMEOUT).await;
+        Some(queues).filter(|queues| !queues.is_empty())
+    };
+    let retries = async {
+        let mut pause = HINT_TIMEOUT;
+        loop {
+            tokio::time::sleep(pause).await;
+            match try_hints().await {
+                Some(queues) => break queues,
+                None => pause = pause.saturating_mul(2),
+            }
+        }
+    };
+    let found = tokio::select! {
+        found = search => found,
+        queues = retries => return Ok(queues),
+    };
+    let queues: Vec<String> = match found {
+        Ok(found) => found.iter().map(ToString::to_string).collect(),
+        // Another cluster ends the search early.
+        Err(error @ discovery::FindError::Foreign(_)) => return try_hints().await.ok_or(error),
+        Err(error) => return Err(error),
+    };
     remembered.write(&queues);
     Ok(queues)
 }
 
 /// The queue servers that prove that they belong to the cluster, the fastest first, and the refusals that arrived before the first proof.
-async fn answering(trust: &Trust, queues: Vec<String>, wanted: Wanted) -> (Vec<String>, Vec<ConnectError>) {
+async fn answering(
+    trust: &Trust,
+    queues: Vec<String>,
+    wanted: Wanted,
+    timeout: Duration,
+) -> (Vec<String>, Vec<ConnectError>) {
     let channels = &Channels::new(&World::real(), trust.clone());
     let mut left = queues.into_iter().map(|queue| async move {
         // The first connection stays open. The client begins with this queue server, and uses it.
-        match tokio::time::timeout(HINT_TIMEOUT, channels.connect_ahead(&queue)).await {
+        match tokio::time::timeout(timeout, channels.connect_ahead(&queue)).await {
             Ok(proven) => proven.map(|()| queue),
             Err(_) => Err(ConnectError::Late(queue)),
         }
@@ -132,6 +173,33 @@ mod tests {
     use super::*;
     use crate::Kind;
 
+    /// A command whose broadcasts are not answered, or only by another cluster, uses the hint that another command has written meanwhile.
+    #[tokio::test]
+    async fn hints_of_another_command() {
+        let trust = Trust::Cluster(Token::draw("lab", &Kernel).unwrap().into());
+        let bound = Bound::bind(&World::real(), "127.0.0.1:0".parse().unwrap(), &trust).await.unwrap();
+        let queues = vec![bound.addr().to_string()];
+        tokio::spawn(async move {
+            let mut accepted = Vec::new();
+            loop {
+                accepted.push(bound.accept().await);
+            }
+        });
+        for is_foreign in [false, true] {
+            let dir = tempfile::tempdir().unwrap();
+            let remembered = HintFile::of_server(dir.path());
+            let search = async {
+                remembered.write(&queues);
+                if is_foreign {
+                    return Err(discovery::FindError::Foreign(Vec::new()));
+                }
+                tokio::time::sleep(Duration::from_secs(30)).await;
+                Err(discovery::FindError::Nobody)
+            };
+            assert_eq!(with_hints(search, &trust, &remembered, Wanted::Fastest).await.unwrap(), queues);
+        }
+    }
+
     /// A client whose token was replaced learns that from a queue server that it remembers, even if broadcasts reach none.
     #[tokio::test]
     async fn a_former_token() {
@@ -142,7 +210,7 @@ mod tests {
         let addr = bound.addr().to_string();
         tokio::spawn(async move { bound.accept().await });
         let refusals = loop {
-            let (proven, refusals) = answering(&here, vec![addr.clone()], Wanted::All).await;
+            let (proven, refusals) = answering(&here, vec![addr.clone()], Wanted::All, HINT_TIMEOUT).await;
             assert!(proven.is_empty());
             // A busy machine may be late.
             if !refusals.is_empty() {
