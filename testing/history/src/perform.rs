@@ -10,6 +10,10 @@ pub trait Record {
     fn stored(&self, stored: &Stored);
     /// Whether a client may be told now that a disk is full.
     fn is_full(&self) -> bool;
+    /// Whether the cluster may have replaced its token before the clients were given the new one.
+    fn is_token_stale(&self) -> bool {
+        false
+    }
     /// Notes a violation.
     fn note_violation(&self, what: String);
 }
@@ -71,7 +75,8 @@ fn failed(record: &impl Record, kind: Kind, error: &dyn std::error::Error) -> Re
         Kind::NotFound => Return::Nothing,
         Kind::Unavailable => Return::Failed,
         Kind::Unknown => Return::Unknown,
-        // No fault breaks the source of an upload or gets a client refused.
+        Kind::Refused if record.is_token_stale() => Return::Unknown,
+        // No other fault gets a client refused, and none breaks the source of an upload.
         Kind::Failed | Kind::Usage | Kind::Condition | Kind::Refused => {
             record.note_violation(format!("an error that no fault explains: {error}"));
             Return::Unknown

@@ -119,7 +119,11 @@ fn inject_faults(
         {
             let broken = active.remove(over);
             let kind = broken.kind;
-            injector.repair(broken).with_context(|| format!("the end of {kind:?}"))?;
+            let repaired = match kind {
+                Kind::JoinAndRemove => load.journal.during_removal(|| injector.repair(broken)),
+                _ => injector.repair(broken),
+            };
+            repaired.with_context(|| format!("the end of {kind:?}"))?;
             *faults.entry(kind).or_default() += 1;
         }
         load.journal.set_broken(active.len());

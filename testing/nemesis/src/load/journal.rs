@@ -13,6 +13,8 @@ use tokio::time::Instant;
 
 /// A client may still report a full disk for this long after the disk has space again. No client retries for longer.
 const FULL_DISK_GRACE_PERIOD: Duration = Duration::from_secs(60);
+/// A handshake that was begun with the former token ends within this time.
+const STALE_TOKEN_GRACE_PERIOD: Duration = Duration::from_secs(1);
 
 /// The state that all clients of a run share.
 pub struct Journal {
@@ -27,6 +29,8 @@ pub struct Journal {
     resumed: AtomicU64,
     /// Until when clients may report a full disk, in nanoseconds since the run began.
     full_until: AtomicU64,
+    /// The same for a token that is refused.
+    stale_token_until: AtomicU64,
 }
 
 /// How many operations ended in which way.
@@ -56,6 +60,7 @@ impl Journal {
             despite: AtomicUsize::new(0),
             resumed: AtomicU64::new(0),
             full_until: AtomicU64::new(0),
+            stale_token_until: AtomicU64::new(0),
         }
     }
 
@@ -102,6 +107,14 @@ impl Journal {
     /// Undoes [`Journal::see_full`]: no disk was filled after all.
     pub fn forget_full(&self, before: u64) {
         self.full_until.store(before, Relaxed);
+    }
+
+    /// Runs the removal of a node. It replaces the token, and the clients are refused until they are given the new one.
+    pub fn during_removal<T>(&self, remove: impl FnOnce() -> T) -> T {
+        self.stale_token_until.store(u64::MAX, Relaxed);
+        let outcome = remove();
+        self.stale_token_until.store(self.moment() + STALE_TOKEN_GRACE_PERIOD.as_nanos() as u64, Relaxed);
+        outcome
     }
 
     /// Bytes that interrupted uploads did not have to send again.
@@ -171,6 +184,10 @@ impl Record for Journal {
 
     fn is_full(&self) -> bool {
         self.moment() < self.full_until.load(Relaxed)
+    }
+
+    fn is_token_stale(&self) -> bool {
+        self.moment() < self.stale_token_until.load(Relaxed)
     }
 
     fn note_violation(&self, what: String) {
