@@ -14,6 +14,15 @@ pub(crate) fn cut(text: &str, columns: usize) -> String {
     format!("{kept}…")
 }
 
+/// Like [`cut`], but before a word, so that no part of a number passes for the whole.
+pub(crate) fn cut_words(text: &str, columns: usize) -> String {
+    let shortened = cut(text, columns);
+    match shortened.rsplit_once(' ') {
+        Some((words, _)) if shortened != text => format!("{words} …"),
+        _ => shortened,
+    }
+}
+
 /// Columns of the longest command that is kept in one line, so that it can be copied.
 const MAX_COMMAND_COLUMNS: usize = 40;
 
@@ -66,5 +75,6 @@ mod tests {
         let command = format!("{} `gossamer node remove 3`", "x".repeat(COLUMNS - 10));
         assert_eq!(wrap(&command, 2)[1], "  `gossamer node remove 3`");
         assert_eq!((cut("äöü", 3), cut("äöüx", 3)), ("äöü".to_owned(), "äö…".to_owned()));
+        assert_eq!([9, 10].map(|columns| cut_words("only 125 %", columns)), ["only …", "only 125 %"]);
     }
 }

@@ -6,7 +6,7 @@ use gossamer_proto::outage::Outage;
 use super::{Machine, Status};
 use crate::show::colour::{Tone, paint};
 use crate::show::size;
-use crate::show::width::{COLUMNS, cut, wrap};
+use crate::show::width::{COLUMNS, cut, cut_words, wrap};
 
 /// How many lines the concerns may take, including the advice for a missing leader, so that status and prompt fit on one screen.
 const MAX_CONCERN_LINES: usize = 12;
@@ -16,12 +16,14 @@ const BODY_LINES: usize = 22;
 const INDENT: usize = 12;
 /// Characters of a cluster's name that are always shown.
 const MIN_NAME_CHARS: usize = 8;
+/// A store in use always has some space to free.
+const MIN_SHOWN_FREEING_BYTES: u64 = 64 << 20;
 
 /// The whole status; sizes in bytes if `exact`.
 pub(super) fn lines(status: &Status, exact: bool) -> Vec<String> {
     let (summary, tone) = summary(status);
     // What there is to check follows in full. Other first lines end with something that is said only there.
-    let summary = if status.healthy { cut(&summary, COLUMNS) } else { summary };
+    let summary = if status.healthy { cut_words(&summary, COLUMNS) } else { summary };
     let mut lines = vec![paint(&summary, tone)];
     if status.cluster_id.is_empty() || matches!(status.state, Some(Outage::Starting | Outage::Opening { .. }))
     {
@@ -34,7 +36,7 @@ pub(super) fn lines(status: &Status, exact: bool) -> Vec<String> {
     // What is wrong matters more than where the cluster is.
     let room = (concern_lines + 1).saturating_sub(lines.len());
     lines.extend(status.endpoints.lines().iter().take(room).map(|line| cut(line, COLUMNS)));
-    lines.extend(facts.iter().map(|line| cut(line, COLUMNS)));
+    lines.extend(facts.iter().map(|line| cut_words(line, COLUMNS)));
     lines
 }
 
@@ -146,6 +148,11 @@ fn facts(status: &Status, exact: bool) -> Vec<String> {
             size(status.disk_free_bytes),
             size(status.disk_total_bytes)
         ),
+    ]);
+    if status.freeing_bytes >= MIN_SHOWN_FREEING_BYTES {
+        lines.push(format!("  freeing   {} there, by the time it is needed", size(status.freeing_bytes)));
+    }
+    lines.extend([
         format!(
             "  queues    {} writes, {} reads, {} parked",
             status.leader_queue, status.read_queue, status.parked

@@ -66,6 +66,8 @@ pub(in crate::command) struct Status {
     space: Option<Space>,
     disk_free_bytes: u64,
     disk_total_bytes: u64,
+    /// Of deleted files and abandoned uploads, on the same node.
+    freeing_bytes: u64,
     /// Chunks that some node should hold but does not: they have too few copies until repair has fetched them.
     missing_chunks: u64,
     /// Bytes of the missing chunks, at most.
@@ -229,6 +231,7 @@ impl Status {
             backups: JobStatus::all(description).iter().map(JobRow::of).collect(),
             disk_free_bytes: fullest.map_or(0, |report| report.disk_free_bytes),
             disk_total_bytes: fullest.map_or(0, |report| report.disk_total_bytes),
+            freeing_bytes: fullest.map_or(0, |report| report.freeing_bytes),
             missing_chunks,
             missing_bytes: live.iter().map(|report| report.missing_bytes).sum(),
             bad_found: live.iter().map(|report| report.bad_found).sum(),

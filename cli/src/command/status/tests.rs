@@ -84,6 +84,19 @@ fn full_disks_fit() {
     assert!(first.contains("check: node 1's disk has only 7 % free and …"), "{first}");
 }
 
+/// After a large deletion, the status says how much space is yet to return.
+#[test]
+fn space_that_is_being_freed() {
+    let mut lab = cluster(1);
+    for (bytes, expected) in
+        [(1 << 20, None), (2 * GIB, Some("  freeing   2.0 GiB there, by the time it is needed"))]
+    {
+        report(&mut lab, 1).freeing_bytes = bytes;
+        let lines = lines(&Status::of(&lab, false), false);
+        assert_eq!(lines.iter().map(String::as_str).find(|line| line.contains("freeing")), expected);
+    }
+}
+
 /// The first line names what is most urgent, whatever else is wrong.
 #[test]
 fn first_lines() {
