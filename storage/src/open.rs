@@ -322,7 +322,7 @@ fn open_backend(
         BackendKind::Sled => {}
     }
     if !trusted {
-        tracing::info!("the catalogue is not trusted, and is built anew");
+        tracing::info!("the catalogue is built anew from the Raft snapshot and the log");
         match world.files.remove_dir_all(dir) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
                 return Err(BackendError::Store(format!("{}: {error}", dir.display())));

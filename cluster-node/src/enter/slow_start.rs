@@ -1,10 +1,10 @@
-//! Tells the queue servers how far a slow start is. Until the node has its sessions, they would take it for dead.
+//! Says how far a slow start is: in the log, and to the queue servers. Until the node has its sessions, these would take it for dead.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 use gossamer_proto::v1::StartReport;
 use tokio::time::{sleep, timeout};
 
@@ -12,6 +12,7 @@ use super::AdmissionClient;
 use crate::storage::open::Progress;
 
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
+const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 impl AdmissionClient {
     /// Runs a part of the start, and reports its progress meanwhile.
@@ -19,7 +20,7 @@ impl AdmissionClient {
         tokio::select! {
             biased;
             done = part => done,
-            never = Box::pin(self.report_start(progress)) => match never {},
+            (never, _) = Box::pin(join(self.report_start(progress), log_start(progress))) => match never {},
         }
     }
 
@@ -38,5 +39,12 @@ impl AdmissionClient {
             // Nothing depends on the answers, and older programs do not know the call.
             join_all(calls).await;
         }
+    }
+}
+
+async fn log_start(progress: &Progress) -> Infallible {
+    loop {
+        sleep(LOG_INTERVAL).await;
+        tracing::info!("still starting, {progress}");
     }
 }
