@@ -74,7 +74,6 @@ pub mod public_url;
 pub mod read;
 pub mod relays;
 pub mod sent;
-pub mod size;
 pub mod source;
 pub mod standing;
 pub mod status;
@@ -88,7 +87,7 @@ pub mod webhook;
 
 pub use gossamer_records::{
     chunk_list, hash, hex, history, level, limits, login, mount, name, object, patch, placement, rights,
-    setting, subscription, unhex,
+    setting, size, subscription, unhex,
 };
 pub use proof::Protocol;
 

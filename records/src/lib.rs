@@ -5,7 +5,7 @@
 //! - [`limits`]: every limit of the system, with unit and reason
 //! - [`name`]: the rules for file names
 //! - [`chunk_list`]: the hashes of a file's chunks, as they are stored in its record
-//! - [`hash`]: the name of a chunk; [`hex()`], [`unhex`]: bytes in readable form, and back
+//! - [`hash`]: the name of a chunk; [`hex()`], [`unhex`]: bytes in readable form, and back; [`size`]: sizes for people
 //! - [`object`]: single fields of the metadata that S3 clients gave a file
 //! - [`history`]: undo, snapshots, S3 versions and object locks
 //! - [`mount`]: inodes, sessions and leases; [`patch`]: small changes of large files
@@ -36,6 +36,7 @@ pub mod patch;
 pub mod placement;
 pub mod rights;
 pub mod setting;
+pub mod size;
 pub mod subscription;
 
 pub use hex::{hex, unhex};

@@ -2,6 +2,7 @@
 
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{CHUNK_BYTES, FILE_BYTES, HAVE_HASHES};
+use gossamer_proto::size;
 use gossamer_proto::v1::{self, Code, Failure, condition, outcome::Kind};
 
 use super::WriteContext;
@@ -92,7 +93,7 @@ async fn has_space(context: &WriteContext, to_come: u64) -> Result<(), Stop> {
     context.chunks(move |chunks| chunks.would_fit(to_come)).await.map_err(|error| {
         let mut failure = answer::chunks_failed(&error);
         if failure.code() == Code::NoSpace {
-            failure.message = format!("{to_come} bytes are needed on the leader, where {error}");
+            failure.message = format!("{} are needed on the leader, where {error}", size::bytes(to_come));
         }
         answer::stopped_by(failure)
     })

@@ -79,6 +79,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::{EXTENT_BYTES, SMALL_EXTENT_BYTES};
+use gossamer_records::size;
 use gossamer_world::{File, World};
 use tokio::sync::Notify;
 
@@ -104,7 +105,8 @@ pub use space::Remedy;
 pub enum ChunkError {
     /// The free space is below the reserve, or the disk reported that it is full.
     #[error(
-        "the disk has {free} bytes free, {reserve} are kept for the log, the catalogue and deletes; {remedy}"
+        "the disk has {} free, {} are kept for the log, the catalogue and deletes; {remedy}",
+        size::bytes(*free), size::bytes(*reserve)
     )]
     NoSpace {
         /// Free space in bytes.
@@ -115,15 +117,16 @@ pub enum ChunkError {
         remedy: Remedy,
     },
     /// There is no room now, but there will be soon.
-    #[error("the disk is full, but space is being freed ({bytes} bytes), so there will be room soon")]
+    #[error("the disk is full, but space is being freed ({}), so there will be room soon", size::bytes(*bytes))]
     Freeing {
         /// Bytes that are about to return.
         bytes: u64,
     },
     /// There is no room unless uploads are given up, perhaps including the one that is refused.
     #[error(
-        "the disk has {free} bytes free, {reserve} are kept for the log, the catalogue and deletes; unfinished uploads take \
-         {uploading} bytes, which are freed within a minute if they do not go on"
+        "the disk has {} free, {} are kept for the log, the catalogue and deletes; unfinished uploads take {}, which are freed \
+         within a minute if they do not go on",
+        size::bytes(*free), size::bytes(*reserve), size::bytes(*uploading)
     )]
     FilledByUploads {
         /// Free space in bytes.

@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use gossamer_records::v1;
+use gossamer_records::{size, v1};
 use gossamer_world::files::{self, Space};
 use tokio::time::Instant;
 
@@ -26,14 +26,16 @@ pub enum Remedy {
     DeleteFiles,
     /// Snapshots take some of the space.
     #[error(
-        "snapshots keep up to {0} bytes of deleted and replaced files: see `gossamer snapshot ls` and `gossamer snapshot rm`, or \
-         delete other files, or use larger disks"
+        "snapshots keep up to {} of deleted and replaced files: see `gossamer snapshot ls` and `gossamer snapshot rm`, or \
+         delete other files, or use larger disks",
+        size::bytes(*.0)
     )]
     RemoveSnapshots(u64),
     /// Noncurrent S3 versions take some of the space.
     #[error(
-        "old S3 versions keep up to {0} bytes (`gossamer ls --versions` lists them): remove them with a lifecycle rule or \
-         `aws s3api delete-object --version-id`, or delete other files, or use larger disks"
+        "old S3 versions keep up to {} (`gossamer ls --versions` lists them): remove them with a lifecycle rule or \
+         `aws s3api delete-object --version-id`, or delete other files, or use larger disks",
+        size::bytes(*.0)
     )]
     RemoveVersions(u64),
     /// Even an empty store would have no room.

@@ -8,8 +8,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use gossamer_proto::limits::{MESSAGE_BYTES, STALL};
-use gossamer_proto::v1;
 use gossamer_proto::v1::raft_server::RaftServer;
+use gossamer_proto::{size, v1};
 use gossamer_world::World;
 use gossamer_world::known_bug::{self, KnownBug};
 use gossamer_world::network::BoxFuture;
@@ -115,8 +115,10 @@ impl Service {
         let needed = needed(bytes, self.snapshots.current().map_or(0, |current| current.bytes));
         match self.world.blocking.run(move || files.space(&dir)).await {
             Ok(space) if space.free < needed => Err(Status::resource_exhausted(format!(
-                "a snapshot of {bytes} bytes does not fit: it needs {needed}, and {} are free",
-                space.free
+                "a snapshot of {} does not fit: it needs {}, and {} are free",
+                size::bytes(bytes),
+                size::bytes(needed),
+                size::bytes(space.free)
             ))),
             // If the free space is not known, writing shows whether there is enough.
             _ => Ok(()),

@@ -48,7 +48,7 @@ fn disks() {
         (4..60).find_map(|number| put(&runtime, &client, number).err().map(|error| (number, error)));
     let (number, error) = refused.expect("uploads are refused when all disks are full");
     assert_eq!(error.kind(), Kind::Failed, "{error}");
-    assert!(error.to_string().contains("bytes free"), "{error}");
+    assert!(error.to_string().contains("B free, "), "{error}");
     for name in 0..number {
         runtime.block_on(client.delete(&format!("full/{name}"), None)).unwrap();
     }
