@@ -11,7 +11,8 @@
 //! - [`failure`]: errors with their exit codes; [`failures`]: those of many files, which [`cause`] groups
 //! - [`question`]: asks on a terminal; [`here`]: checks local paths, as they were typed
 //! - [`whereabouts`]: where the cluster is; [`saved_login`]: what `login` keeps; [`unit`]: the service of this machine
-//! - [`lookup`]: how names of machines are looked up; [`runtime`]: the threads; [`user_files`]: settings in the home folder
+//! - [`lookup`]: how names of machines are looked up; [`user_files`]: settings in the home folder
+//! - [`runtime`]: the threads; [`allocator`]: the memory
 //!
 //! # Invariants
 //! - Standard output is for data, standard error for everything else.
@@ -21,6 +22,7 @@
 //! # What it does not guarantee
 //! - A write that was under way at Ctrl-C may still happen.
 
+mod allocator;
 mod args;
 mod cause;
 mod command;
@@ -51,20 +53,6 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use args::Arguments;
 use failure::Failure;
 use show::tell;
-
-/// Nodes pass memory from thread to thread all the time. With other allocators, a leader used two to three times as much memory for the
-/// same files.
-#[global_allocator]
-static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
-
-/// Options for jemalloc, which looks for them under this name. There are two arenas and small caches for the dozens of
-/// threads, and while a node is busy, free memory goes back to the system within half a second. This keeps a node below
-/// 256 MiB. With the default `oversize_threshold`, free neighbours of 8 MiB would go back at once: every window of an upload would
-/// get new pages. The caches hold whole TLS records, for each of which rustls allocates.
-#[allow(unsafe_code, reason = "nothing else has this name")]
-#[unsafe(export_name = "_rjem_malloc_conf")]
-pub static ALLOCATOR_OPTIONS: &[u8] =
-    b"narenas:2,dirty_decay_ms:500,muzzy_decay_ms:0,oversize_threshold:0,tcache_max:32768,lg_tcache_nslots_mul:-1,thp:never\0";
 
 fn main() -> ExitCode {
     lookup::without_modules();
