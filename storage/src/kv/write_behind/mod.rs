@@ -139,7 +139,8 @@ impl WriteBuffer {
                 return;
             }
             let began = Instant::now();
-            while began.elapsed() < IDLE_DELAY && self.tidy() {}
+            let no_write_waits = || self.state().recent.written() == upto;
+            while (began.elapsed() < IDLE_DELAY || no_write_waits()) && self.tidy() {}
         }
     }
 
