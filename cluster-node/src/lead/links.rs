@@ -4,6 +4,7 @@
 //! Another voter fetches the same bytes from the leader and from a third voter, several times in a row, with the roles changing in turn.
 //! Only the quickest time of each node counts: a busy machine or network makes a transfer longer, but nothing makes it shorter than the
 //! link allows. The leader is also slowed down by what it sends to all other nodes, as any leader would be, so the limit allows for that.
+//! An overloaded leader is late in every trial, so the time that its tasks wait for each other is subtracted.
 
 use std::collections::BTreeMap;
 
@@ -27,6 +28,8 @@ const IDLE_TRIAL_INTERVAL: Duration = Duration::from_secs(20);
 const TRIAL_RETRY_PAUSE: Duration = Duration::from_millis(20);
 /// Number of trials after which the leader is judged, if none of them was quick.
 const TRIALS_PER_VERDICT: usize = 5;
+/// A sample passes through several tasks of the leader. That takes at most so many rounds of its scheduler.
+const ROUNDS_PER_SAMPLE: usize = 8;
 
 /// Time that one node took to fetch the same bytes from the leader and from another node.
 #[derive(Clone, Copy)]
@@ -78,7 +81,8 @@ async fn is_slow(lead: &Lead, others: &[u64], turn: &mut usize) -> bool {
     for _ in 0..2 * TRIALS_PER_VERDICT {
         *turn += 1;
         let (judge, rival) = (others[*turn % others.len()], others[(*turn + 1) % others.len()]);
-        match compare(lead, judge, rival, times).await {
+        let (trial, busy) = tokio::join!(compare(lead, judge, rival, times), scheduler_delay());
+        match trial.map(|trial| Trial { own: trial.own.saturating_sub(busy), ..trial }) {
             Some(trial) if trial.own > SAMPLE_QUICK => trials.push(trial),
             Some(_) => return false,
             None => {}
@@ -89,6 +93,15 @@ async fn is_slow(lead: &Lead, others: &[u64], turn: &mut usize) -> bool {
         sleep(TRIAL_RETRY_PAUSE).await;
     }
     false
+}
+
+/// Measures by how much other tasks delay a sample.
+async fn scheduler_delay() -> Duration {
+    let began = Instant::now();
+    for _ in 0..ROUNDS_PER_SAMPLE {
+        tokio::task::yield_now().await;
+    }
+    began.elapsed()
 }
 
 /// Asks `judge` to fetch bytes from `rival` and from this node. The judge stops waiting for this node once it is clearly `times` as slow.
