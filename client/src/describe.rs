@@ -6,14 +6,15 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::future::join_all;
 use futures_util::stream::{FuturesOrdered, FuturesUnordered};
-use gossamer_proto::channel::within_rpc;
 use gossamer_proto::health::{connected_reports, unheard};
+use gossamer_proto::limits::RPC;
 use gossamer_proto::outage::{self, Outage};
+use gossamer_proto::patience;
 use gossamer_proto::v1::door_client::DoorClient;
 use gossamer_proto::v1::{Code, DescribeRequest, Description, Failure, NodeReport, NodeState};
 use gossamer_world::network::BoxFuture;
 use tokio::sync::{Mutex, watch};
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::kind::Kind;
 use crate::queue_servers::{QueueServers, TargetedChannel, reported_addresses};
@@ -26,8 +27,8 @@ const OTHER_SERVERS_TIMEOUT: Duration = Duration::from_millis(250);
 const SURVEY_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long queue servers have to say why the cluster does not answer. The user should see the reason within two seconds.
 const CAUSE_TIMEOUT: Duration = Duration::from_millis(600);
-/// For so long, only the queue server in use is asked; if it is alive, until it answers. If the cluster is merely busy, connections to the
-/// others would add to its load.
+/// Only the queue server in use is asked, until it answers, or for this long if a connection to it has failed. If the cluster is merely
+/// busy, connections to the others would add to its load.
 const HEAD_START: Duration = Duration::from_millis(300);
 /// After all queue servers were silent, the others are left alone for so long: they may have more handshakes than they can finish.
 const SILENCE_BACKOFF: Duration = Duration::from_secs(5);
@@ -179,10 +180,7 @@ impl Client {
         let deadline = Instant::now() + CAUSE_TIMEOUT;
         let asks_all = silent_at.is_none_or(|at| at.elapsed() >= SILENCE_BACKOFF);
         let mut unasked = queue_servers.standby_clients().take(if asks_all { usize::MAX } else { 1 });
-        let ask = |(addr, mut client): (String, DoorClient<TargetedChannel>), delay: Duration| async move {
-            if !delay.is_zero() {
-                sleep(delay).await;
-            }
+        let ask = |(addr, mut client): (String, DoorClient<TargetedChannel>)| async move {
             match timeout_at(deadline, client.describe(DescribeRequest::default())).await {
                 Ok(Ok(description)) => Ok(description.into_inner()),
                 // Failures of learned queue servers are not reported, because the user did not name them.
@@ -193,19 +191,19 @@ impl Client {
             }
         };
         let (mut described, mut refusals) = (Vec::new(), Vec::new());
-        let mut answers: FuturesOrdered<_> =
-            unasked.next().map(|in_use| ask(in_use, Duration::ZERO)).into_iter().collect();
-        if !queue_servers.is_current_alive() {
-            answers.extend(unasked.by_ref().map(|other| ask(other, HEAD_START)));
+        let mut answers: FuturesOrdered<_> = unasked.next().map(ask).into_iter().collect();
+        let mut early = timeout(HEAD_START, answers.next()).await.ok().flatten();
+        if early.is_none() && Instant::now() < deadline && queue_servers.has_current_failed() {
+            answers.extend(unasked.by_ref().map(ask));
         }
-        while let Some(answer) = answers.next().await {
+        while let Some(answer) = if early.is_some() { early.take() } else { answers.next().await } {
             match answer {
                 Ok(description) if Outage::of(&description).is_none() => return None,
                 Ok(description) => described.push(description),
                 Err(refusal) => refusals.extend(refusal),
             }
             if Instant::now() < deadline {
-                answers.extend(unasked.by_ref().map(|other| ask(other, Duration::ZERO)));
+                answers.extend(unasked.by_ref().map(ask));
             }
         }
         if asks_all && described.is_empty() && Instant::now() >= deadline {
@@ -238,7 +236,9 @@ pub(crate) fn describe_once(
         let mut without_nodes = None;
         let mut refusals = Vec::new();
         for (addr, mut client) in queue_servers.clients() {
-            match within_rpc(client.describe(DescribeRequest { at_once: !is_whole })).await {
+            let answer = patience::within(RPC, client.describe(DescribeRequest { at_once: !is_whole })).await;
+            let late = || Err(Failure::new(Code::Unknown, format!("no answer within {RPC:?}")));
+            match answer.map_or_else(late, |answer| answer.map_err(Failure::from)) {
                 Ok(answer) if !answer.get_ref().nodes.is_empty() => {
                     if !refusals.is_empty() && queue_servers.is_configured(&addr) {
                         queue_servers.continue_at(&addr);

@@ -19,6 +19,9 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// Time after which the user is told that the client waits, and why. The message is repeated at this interval.
 const WAIT_REPORT_INTERVAL: Duration = Duration::from_secs(1);
+/// After a slow answer, the first message waits twice as long as that answer took, up to this time. Otherwise each client of an overloaded
+/// cluster would add a question to each request.
+const MAX_FIRST_REPORT_DELAY: Duration = Duration::from_secs(5);
 /// How often the client looks for a cause as long as there is none to report. A node that has just fallen silent is not noticed
 /// at once.
 const CAUSE_POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -188,7 +191,9 @@ impl<'a> RetryBudget<'a> {
 
     /// Time until the client should check why there is no answer; shorter if the time limit is short.
     fn until_cause_check(&self) -> Duration {
-        let first = self.since + WAIT_REPORT_INTERVAL.min(self.limit / 2);
+        let usual = 2 * self.client.0.queue_servers.last_answer_time();
+        let first =
+            self.since + usual.clamp(WAIT_REPORT_INTERVAL, MAX_FIRST_REPORT_DELAY).min(self.limit / 2);
         let is_clear = self.cause.as_ref().is_some_and(|cause| !cause.is_passing);
         let again = if is_clear { WAIT_REPORT_INTERVAL } else { CAUSE_POLL_INTERVAL };
         let next =

@@ -252,6 +252,11 @@ impl Channels {
         }
     }
 
+    /// Whether the last attempt to connect to `addr` has ended without a connection.
+    pub fn has_failed(&self, addr: &str) -> bool {
+        self.dial.has_failed(addr)
+    }
+
     /// Why the last attempt to connect to `addr` was refused; `None` if it was not refused, or there was none.
     pub fn refusal(&self, addr: &str) -> Option<String> {
         self.dial.refusal(addr)
@@ -295,7 +300,6 @@ impl Channels {
         let uri = format!("http://{before}{}", zone.find(']').map_or("", |end| &zone[end..]));
         let endpoint: Endpoint = transport::Endpoint::from_shared(uri)
             .map_err(|_| ConnectError::Address(addr.to_owned()))?
-            .connect_timeout(CONNECT)
             // Without keep-alive a channel does not recover from a partition of 3 s.
             .http2_keep_alive_interval(keep_alive)
             .keep_alive_timeout(alive::HYPER_PING_TIMEOUT)

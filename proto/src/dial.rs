@@ -18,6 +18,7 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::channel::ConnectError;
 use crate::credentials::Credentials;
 use crate::limits::{CONNECT, READ_WINDOW_BYTES};
+use crate::patience;
 use crate::proof::plain::Encryption;
 use crate::proof::{ProofError, Protocol, bound, plain};
 use crate::trust::Trust;
@@ -37,8 +38,8 @@ pub(crate) struct Dial {
     trust: Trust,
     /// What this side proves on encrypted connections; `None` if there is no token.
     credentials: Option<Credentials>,
-    /// Addresses that refused the last connection, and why: gRPC itself loses the reasons.
-    refusals: Mutex<BTreeMap<String, Refusal>>,
+    /// Addresses to which the last connection failed, and why if they refused it: gRPC itself loses the reasons.
+    failures: Mutex<BTreeMap<String, Option<Refusal>>>,
     /// Addresses of servers that cannot encrypt, and until when this is assumed.
     plain: Mutex<BTreeMap<String, Instant>>,
     downgrades: Downgrades,
@@ -59,8 +60,8 @@ impl Dial {
             Trust::Loopback | Trust::Insecure => None,
         };
         let (network, random) = (world.network.clone(), world.random.clone());
-        let (refusals, plain, downgrades) = (Mutex::default(), Mutex::default(), Downgrades::default());
-        Dial { network, random, trust, credentials, refusals, plain, downgrades }
+        let (failures, plain, downgrades) = (Mutex::default(), Mutex::default(), Downgrades::default());
+        Dial { network, random, trust, credentials, failures, plain, downgrades }
     }
 
     /// Which servers this side may connect to.
@@ -73,14 +74,22 @@ impl Dial {
         self.credentials.as_ref()
     }
 
+    pub(crate) fn has_failed(&self, addr: &str) -> bool {
+        self.failures().contains_key(addr)
+    }
+
     /// Why the last attempt to connect to `addr` was refused.
     pub(crate) fn refusal(&self, addr: &str) -> Option<String> {
-        self.refusals().get(addr).map(|refusal| refusal.why.clone())
+        self.failures().get(addr)?.as_ref().map(|refusal| refusal.why.clone())
     }
 
     /// Why `addr` refused the last connection, if the reason is that it does not know this machine.
     pub(crate) fn expulsion(&self, addr: &str) -> Option<String> {
-        self.refusals().get(addr).filter(|refusal| refusal.expels).map(|refusal| refusal.why.clone())
+        self.failures()
+            .get(addr)?
+            .as_ref()
+            .filter(|refusal| refusal.expels)
+            .map(|refusal| refusal.why.clone())
     }
 
     /// Returns an error text if something on the way to `addr` has stopped every encrypted connection for some seconds.
@@ -97,7 +106,7 @@ impl Dial {
         Ok(())
     }
 
-    /// A connection whose other side has proven what it has to. Takes at most [`CONNECT`].
+    /// A connection whose other side has proven what it has to. That side gets [`CONNECT`] for it.
     pub(crate) fn connect<'a>(
         &'a self,
         addr: &'a str,
@@ -110,19 +119,16 @@ impl Dial {
                 return Ok(stream);
             }
             self.trust.check(addr)?;
-            let connected = match timeout(CONNECT, self.greet(addr, protocol)).await {
-                Ok(connected) => connected,
-                Err(_) => Err(ConnectError::Late(addr.to_owned())),
-            };
-            let mut refusals = self.refusals();
+            let connected = patience::within(CONNECT, self.greet(addr, protocol)).await;
+            let connected = connected.unwrap_or_else(|| Err(ConnectError::Late(addr.to_owned())));
             match &connected {
-                Err(error) if error.is_refusal() => {
+                Err(error) => {
                     let expels = matches!(error, ConnectError::Unknown { .. });
-                    refusals.insert(addr.to_owned(), Refusal { why: error.to_string(), expels })
+                    let refusal = error.is_refusal().then(|| Refusal { why: error.to_string(), expels });
+                    self.failures().insert(addr.to_owned(), refusal)
                 }
-                _ => refusals.remove(addr),
+                Ok(_) => self.failures().remove(addr),
             };
-            drop(refusals);
             // A timeout does not say whether TLS would have got through.
             if !matches!(connected, Err(ConnectError::Unencrypted(_) | ConnectError::Late(_))) {
                 self.downgrades.clear(addr);
@@ -175,7 +181,9 @@ impl Dial {
     }
 
     async fn reach(&self, addr: &str, protocol: Protocol) -> Result<Stream, ConnectError> {
-        let connected = self.network.connect(addr).await;
+        // The kernel does this step, however busy this process is.
+        let connected = timeout(CONNECT, self.network.connect(addr)).await;
+        let connected = connected.map_err(|_| ConnectError::Late(addr.to_owned()))?;
         let mut stream = connected.map_err(|error| ConnectError::Io(addr.to_owned(), error))?;
         // A high mark leaves a large buffer behind. `SO_RCVBUF` is capped at 208 KiB on many systems, and would stop the buffer from growing.
         if protocol == Protocol::Read && stream.set_low_water(READ_WINDOW_BYTES) {
@@ -198,8 +206,8 @@ impl Dial {
         self.plain.lock().expect("nothing panics while holding it")
     }
 
-    fn refusals(&self) -> MutexGuard<'_, BTreeMap<String, Refusal>> {
-        self.refusals.lock().expect("nothing panics while holding it")
+    fn failures(&self) -> MutexGuard<'_, BTreeMap<String, Option<Refusal>>> {
+        self.failures.lock().expect("nothing panics while holding it")
     }
 }
 

@@ -20,7 +20,7 @@
 //! - [`status`]: converts failures to and from `tonic::Status`
 //! - `codec`: how messages are encoded, and how many are sent at a time
 //! - [`channel`], [`listener`]: the only places that make and accept connections; `dial`: makes a single one; `ahead`: opens a connection
-//!   in advance; `idle`: pools idle connections; `alive`: finds out whether they are alive
+//!   in advance; `idle`: pools idle connections; `alive`: finds out whether they are alive; [`patience`]: how long they may take
 //! - `tls`, `encrypted`: sessions between the keys of two machines, and connections that are encrypted by them
 //! - [`relays`]: the MQTT relays of a cluster; [`pinned`]: TLS between them
 //! - [`disk`]: whether a node can store, by its report
@@ -68,6 +68,7 @@ pub mod operation;
 pub mod origins;
 pub mod outage;
 pub mod outside;
+pub mod patience;
 pub mod pinned;
 mod proof;
 pub mod public_url;

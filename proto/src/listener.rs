@@ -21,7 +21,7 @@ use tonic::transport::Server;
 
 use crate::alive::{self, Alive};
 use crate::channel::ConnectError;
-use crate::limits::{CONNECT, FRAME_BYTES, PROOFS, PROOFS_OF_ONE};
+use crate::limits::{CONNECT, FRAME_BYTES, PROOF, PROOFS, PROOFS_OF_ONE};
 use crate::machine_key::PublicKey;
 use crate::proof::{self, Protocol, Proven};
 use crate::rights::MEMBER;
@@ -239,7 +239,7 @@ async fn prove(
         };
         turns.run(addr.ip(), unless_late).await
     };
-    match tokio::time::timeout(CONNECT, proven).await {
+    match tokio::time::timeout(PROOF, proven).await {
         Ok(Ok(Proven { stream, by, protocol, key, lacks_encryption, token })) => {
             if let Trust::Cluster(credentials) = &trust {
                 credentials.note_client(&token, key, addr.ip(), protocol);

@@ -107,8 +107,11 @@ pub const CONNECT: Duration = Duration::from_secs(1);
 /// How long a connection that has proven only the token lasts after the token was replaced. It can use only files until then. Most
 /// running commands can finish, and somebody with a leaked token cannot stay for ever.
 pub const FORMER_TOKEN: Duration = Duration::from_secs(600);
+/// How long a server waits for a connection to authenticate, unless another one needs its slot. Longer than [`CONNECT`], because a busy
+/// client answers late, and would only begin again.
+pub const PROOF: Duration = Duration::from_secs(10);
 /// Connections of one listener that are authenticating at the same time. More connections wait in the kernel's backlog. Each takes at
-/// most [`CONNECT`] and some KiB.
+/// most [`PROOF`] and some KiB.
 pub const PROOFS: usize = 1024;
 /// Maximum number of authenticating connections from one address; further ones are closed. Dozens of busy clients behind that address can
 /// connect at once, and a quarter of [`PROOFS`] is always left for other addresses.

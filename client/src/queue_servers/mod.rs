@@ -18,6 +18,7 @@ use gossamer_proto::v1::door_client::DoorClient;
 use gossamer_proto::v1::{Answer, Code, DescribeRequest, Description, Failure, Queue, Request};
 use gossamer_world::network::BoxFuture;
 use tokio::sync::watch;
+use tokio::time::Instant;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Channel;
 
@@ -53,6 +54,7 @@ pub(crate) struct QueueServers {
     near: Arc<AtomicU64>,
     /// Whether requests are made as `@anonymous`.
     pub(crate) is_anonymous: bool,
+    last_answer_ms: AtomicU64,
     comparisons: Comparisons,
     search: Search,
     /// The epoch of the cluster that this user's commands used last, if known: after a recovery there may be two clusters.
@@ -84,6 +86,7 @@ impl QueueServers {
             current: AtomicUsize::new(0),
             near,
             is_anonymous: false,
+            last_answer_ms: AtomicU64::new(0),
             comparisons: Comparisons::new(),
             search: Search::default(),
             epoch: watch::Sender::default(),
@@ -156,9 +159,14 @@ impl QueueServers {
         })
     }
 
-    /// Whether the queue server in use is known to be alive, however slowly it answers.
-    pub(crate) fn is_current_alive(&self) -> bool {
-        self.in_order().next().is_some_and(|server| server.is_alive())
+    /// Whether the last attempt to connect to the queue server in use has failed. A silent one loses its connection within a second.
+    pub(crate) fn has_current_failed(&self) -> bool {
+        self.in_order().next().is_none_or(|server| self.channels.has_failed(&server.addr))
+    }
+
+    /// How long the last request took; zero if it failed.
+    pub(crate) fn last_answer_time(&self) -> Duration {
+        Duration::from_millis(self.last_answer_ms.load(Ordering::Relaxed))
     }
 
     fn in_order(&self) -> impl Iterator<Item = Arc<Server>> {
@@ -220,7 +228,9 @@ impl QueueServers {
         time_left: Duration,
         exclude: &[u64],
     ) -> Result<Answer, Unanswered> {
-        let (server, stream) = self.stream().await.map_err(Unanswered::NotSent)?;
+        let began = Instant::now();
+        let opened = self.stream().await.inspect_err(|_| self.last_answer_ms.store(0, Ordering::Relaxed));
+        let (server, stream) = opened.map_err(Unanswered::NotSent)?;
         self.look_for_others(server);
         let is_for_all = exclude.is_empty();
         let (time_left_ms, exclude) = (time_left.as_millis() as u64, exclude.to_vec());
@@ -241,6 +251,8 @@ impl QueueServers {
         });
         // A silent queue server may stay silent for long, and another may have nodes when this one has none.
         let failure = answer.as_ref().map(|answer| answer.failure.as_ref().map(Failure::code));
+        let took = if matches!(failure, Ok(None)) { began.elapsed() } else { Duration::ZERO };
+        self.last_answer_ms.store(took.as_millis() as u64, Ordering::Relaxed);
         let has_no_nodes = is_for_all && matches!(failure, Ok(Some(Code::Unavailable | Code::Deadline)));
         if failure.is_err() || has_no_nodes {
             self.switch_to_next(server);

@@ -24,10 +24,8 @@ const TURN_INTERVAL: Duration = Duration::from_secs(1);
 /// Number of turns after which the client asks the cluster again for its queue servers.
 const TURNS_PER_REFRESH: usize = 10;
 /// A turn has a comparison if there were so many requests since the last one. In an overloaded cluster each client gets few requests done,
-/// and comparisons in every turn would be a large part of the load.
+/// and comparisons with their connections would be a large part of the load.
 const REQUESTS_PER_COMPARISON: usize = 32;
-/// With fewer requests, one of so many turns has a comparison.
-const MAX_TURNS_PER_COMPARISON: usize = 5;
 /// How many times quicker another queue server must be before the client switches: where all are about equally quick, a switch gains
 /// nothing.
 const SWITCH_FACTOR: u32 = 4;
@@ -80,9 +78,7 @@ impl Comparisons {
         }
         state.due = now + TURN_INTERVAL;
         state.turn += 1;
-        let compares =
-            state.requests >= REQUESTS_PER_COMPARISON || state.turn.is_multiple_of(MAX_TURNS_PER_COMPARISON);
-        let comparison = compares.then(|| {
+        let comparison = (state.requests >= REQUESTS_PER_COMPARISON).then(|| {
             state.requests = 0;
             state.compared += 1;
             state.compared

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use gossamer_proto::channel::{EPOCH_BESIDE_HEADER, EPOCH_HEADER};
 use gossamer_proto::limits::{CONNECT, RPC};
+use gossamer_proto::patience;
 use gossamer_proto::v1::door_client::DoorClient;
 use gossamer_proto::v1::{Answer, Code, Failure, Request};
 use tokio::sync::{mpsc, oneshot};
@@ -92,11 +93,6 @@ impl Server {
         }
     }
 
-    /// Whether a stream is open. Its connection ends within a second if the queue server falls silent.
-    pub(super) fn is_alive(&self) -> bool {
-        self.link.try_lock().is_ok_and(|link| link.stream.as_ref().is_some_and(|stream| stream.is_live()))
-    }
-
     /// Opens a stream on the standby connection.
     pub(super) async fn standby_stream(&self) -> Result<Arc<Stream>, String> {
         self.open(self.standby.clone()).await
@@ -104,9 +100,9 @@ impl Server {
 
     async fn open(&self, mut client: DoorClient<TargetedChannel>) -> Result<Arc<Stream>, String> {
         let (requests, queued) = mpsc::channel(MAX_QUEUED_REQUESTS);
-        let answers = timeout(CONNECT + RPC, client.submit(ReceiverStream::new(queued)))
+        let answers = patience::within(CONNECT + RPC, client.submit(ReceiverStream::new(queued)))
             .await
-            .map_err(|_| format!("the queue server at {} does not answer", self.addr))?
+            .ok_or_else(|| format!("the queue server at {} does not answer", self.addr))?
             .map_err(|status| format!("no queue server at {} ({})", self.addr, status.message()))?;
         let epochs = |header: &str| -> Vec<u64> {
             let values = answers.metadata().get_all(header);

@@ -37,12 +37,19 @@ pub(crate) struct Fake {
     pub(crate) queue: String,
     /// The delay before each answer of this queue server to a task.
     slowness: Duration,
+    /// The delay before its answer to a comparison, within a second after a task.
+    busy_latency: Duration,
 }
 
 impl Fake {
     pub(crate) async fn start() -> Self {
         let world = World::real();
-        let fake = Fake { state: Arc::default(), queue: String::new(), slowness: Duration::ZERO };
+        let fake = Fake {
+            state: Arc::default(),
+            queue: String::new(),
+            slowness: Duration::ZERO,
+            busy_latency: Duration::ZERO,
+        };
         for node in 1..=2 {
             let bound = bind(&world).await;
             fake.state().nodes.push(bound.addr().to_string());
@@ -53,8 +60,17 @@ impl Fake {
 
     /// Adds a queue server to the same cluster that delays each answer to a task by this much.
     pub(crate) async fn queue_server(&self, slowness: Duration) -> Self {
+        Fake { slowness, ..self.clone() }.serve().await
+    }
+
+    /// Adds a queue server that shows this latency in comparisons while it is in use.
+    pub(crate) async fn busy_queue_server(&self, busy_latency: Duration) -> Self {
+        Fake { busy_latency, ..self.clone() }.serve().await
+    }
+
+    async fn serve(self) -> Self {
         let port = bind(&World::real()).await;
-        let fake = Fake { queue: port.addr().to_string(), slowness, ..self.clone() };
+        let fake = Fake { queue: port.addr().to_string(), ..self };
         tokio::spawn(
             server(KEEP_ALIVE)
                 .add_service(DoorServer::new(fake.clone()))
@@ -213,9 +229,9 @@ impl Door for Fake {
                 }
                 if request.queue() != v1::Queue::Unspecified {
                     worked_at = Some(Instant::now());
-                }
-                if worked_at.is_some_and(|at| at.elapsed() < Duration::from_secs(1)) {
                     tokio::time::sleep(fake.slowness).await;
+                } else if worked_at.is_some_and(|at| at.elapsed() < Duration::from_secs(1)) {
+                    tokio::time::sleep(fake.busy_latency).await;
                 }
                 *fake.state().requests.entry((fake.queue.clone(), request.queue())).or_default() += 1;
                 let worked = fake.state().work(&request);

@@ -75,6 +75,24 @@ async fn waiting_side_by_side() {
     assert!((1..=most).contains(&described), "asked {described} times, expected at most {most}");
 }
 
+/// A client of an overloaded cluster asks why its first answer is late. It does not ask again while answers take as long, and leaves the
+/// other queue servers alone.
+#[tokio::test]
+async fn slow_as_usual() {
+    let fake = Fake::start().await;
+    fake.state().heard = led();
+    fake.client().put_bytes("a", content(1), PutOptions::default()).await.unwrap();
+    let [slow, other] =
+        [fake.queue_server(Duration::from_secs(2)).await, fake.queue_server(Duration::ZERO).await];
+    let client = Fake::client_of(&[&slow, &other]);
+    client.stat("a").await.unwrap();
+    let described = fake.state().described.clone();
+    assert!(described[&slow.queue] > 1);
+    client.stat("a").await.unwrap();
+    assert_eq!(fake.state().described, described);
+    assert_eq!(other.requests_for(Queue::Unspecified), 0);
+}
+
 /// On a slow link, an answer may be queued behind the answers to other requests. While those arrive, even a client with a short timeout
 /// keeps waiting.
 #[tokio::test]
@@ -92,7 +110,7 @@ async fn answers_behind_others() {
 #[tokio::test]
 async fn quicker_queue_server() {
     let quick = Fake::start().await;
-    let slow = quick.queue_server(Duration::from_millis(200)).await;
+    let slow = quick.busy_queue_server(Duration::from_millis(200)).await;
     let client = Fake::client_of(&[&slow, &quick]);
     client.put_bytes("a", content(1), PutOptions::default()).await.unwrap();
     // The next comparison starts seconds after the previous one, which has ended long before.
@@ -114,7 +132,7 @@ async fn equal_queue_servers() {
     fake.state().heard = led();
     // With delays as long as these, a busy machine does not make one queue server four times slower than the other.
     let [first, second] = [400, 450].map(Duration::from_millis);
-    let [first, second] = [fake.queue_server(first).await, fake.queue_server(second).await];
+    let [first, second] = [fake.busy_queue_server(first).await, fake.busy_queue_server(second).await];
     let client = Fake::client_of(&[&first, &second]);
     client.put_bytes("a", content(1), PutOptions::default()).await.unwrap();
     while second.requests_for(Queue::ReadQueue) == 0 {
