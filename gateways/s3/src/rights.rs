@@ -74,7 +74,7 @@ pub(crate) async fn has(account: &Account, wanted: Rights, name: &str) -> Result
         let counting = grants.iter().filter(|(scope, _)| scopes_of(name).any(|above| above == scope));
         counting.fold(Rights::NONE, |all, (_, rights)| all | *rights).has(wanted)
     };
-    Ok(account.recent_grants().is_some_and(suffice) || suffice(account.grants().await?))
+    account.had_grants(suffice).await
 }
 
 /// Refuses a key that lacks what is needed for the bucket or object of a request.
@@ -94,7 +94,9 @@ pub(crate) async fn check_key(account: &Account, need: Need, call: &Call) -> Res
     let suffice = |grants: Grants| grants.iter().any(|(scope, rights)| rights.has(wanted) && counts(scope));
     // The cluster checks each change again, so rights that the key had a moment ago are enough to begin one.
     let is_change = wanted != Rights::NONE;
-    if (is_change && account.recent_grants().is_some_and(suffice)) || suffice(account.grants().await?) {
+    let is_allowed =
+        if is_change { account.had_grants(suffice).await? } else { suffice(account.grants().await?) };
+    if is_allowed {
         return Ok(());
     }
     let (key, right) = (&account.name, if is_change { wanted } else { Rights::READ });

@@ -11,6 +11,7 @@ use tokio::time::{Instant, timeout};
 
 use super::hosts::Hosts;
 use crate::error::S3Error;
+use crate::overload::{Cached, Lookups};
 
 /// How long the setting is used before the cluster is asked again.
 const SETTING_TTL: Duration = Duration::from_secs(2);
@@ -22,6 +23,7 @@ const MACHINES_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) struct KnownHosts {
     member: Client,
     known: Mutex<Known>,
+    lookups: Lookups,
 }
 
 struct Known {
@@ -41,12 +43,13 @@ impl KnownHosts {
             machines_asked: None,
             founded_at: None,
         };
-        KnownHosts { member, known: Mutex::new(known) }
+        KnownHosts { member, known: Mutex::new(known), lookups: Lookups::default() }
     }
 
     /// The names, if they were read a moment ago.
-    pub(super) fn recent(&self) -> Option<Arc<Hosts>> {
-        self.known().hosts.clone().filter(|(since, _)| since.elapsed() < SETTING_TTL).map(|(_, hosts)| hosts)
+    pub(super) async fn recent(&self) -> Cached<'_, Arc<Hosts>> {
+        let recent = || self.known().hosts.clone().filter(|(since, _)| since.elapsed() < SETTING_TTL);
+        self.lookups.find("", || recent().map(|(_, hosts)| hosts)).await
     }
 
     /// The names, with the setting as it is now.

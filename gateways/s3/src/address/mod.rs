@@ -24,6 +24,7 @@ pub(crate) use known::KnownHosts;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
 use crate::operation::{self, Operation};
+use crate::overload::Cached;
 use crate::text::{Query, decode, header};
 use hosts::{Host, Hosts};
 use warning::{Ambiguity, Cause};
@@ -94,8 +95,9 @@ async fn of_name(gateway: &Gateway, host: &str, parts: &Parts, query: &Query) ->
     let is_bucket_missing = parts.uri.path() == "/"
         && operation::parse(parts, &Address::default(), query).ok() != Some(Operation::ListBuckets);
     let asked = Asked { host, parts, query, is_bucket_missing };
-    if let Some(hosts) = gateway.hosts.recent() {
-        match asked.read(gateway, &hosts).await {
+    let recent = gateway.hosts.recent().await;
+    if let Cached::Hit(hosts) = &recent {
+        match asked.read(gateway, hosts).await {
             // Before a request is refused, the cluster is asked whether the domain has just been set.
             Ok(address) if address.bucket.is_empty() && asked.is_bucket_missing => {}
             Ok(Address { style: Style::Refused(_), .. }) => {}
@@ -103,7 +105,9 @@ async fn of_name(gateway: &Gateway, host: &str, parts: &Parts, query: &Query) ->
             read => return read,
         }
     }
-    asked.read(gateway, &*gateway.hosts.current().await?).await
+    let hosts = gateway.hosts.current().await?;
+    drop(recent);
+    asked.read(gateway, &hosts).await
 }
 
 /// A request to a host name with several labels.

@@ -15,6 +15,7 @@ use tokio::time::Instant;
 
 use super::signature;
 use crate::error::S3Error;
+use crate::overload::{Cached, Lookups};
 
 /// How long a secret is used before the cluster is asked again.
 const CACHE_TTL: Duration = Duration::from_secs(2);
@@ -35,6 +36,7 @@ pub(crate) struct Account {
     signing_key: Mutex<Option<(String, hmac::Key)>>,
     /// The rights as they were last read.
     grants: Mutex<Option<(Instant, Grants)>>,
+    grants_lookups: Lookups,
 }
 
 impl Account {
@@ -50,10 +52,16 @@ impl Account {
         Ok(grants)
     }
 
-    /// The rights of the key, if they were read a moment ago.
-    pub(crate) fn recent_grants(&self) -> Option<Grants> {
-        let known = self.grants.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        known.filter(|(since, _)| since.elapsed() < CACHE_TTL).map(|(_, grants)| grants)
+    /// Whether the rights of the key suffice now, or did a moment ago.
+    pub(crate) async fn had_grants(&self, suffice: impl Fn(Grants) -> bool + Send) -> Result<bool, S3Error> {
+        let recent = || {
+            let known = self.grants.lock().unwrap_or_else(PoisonError::into_inner).clone();
+            known.filter(|(since, _)| since.elapsed() < CACHE_TTL).map(|(_, grants)| grants)
+        };
+        match self.grants_lookups.find(&self.name, recent).await {
+            Cached::Hit(grants) if suffice(grants.clone()) => Ok(true),
+            _lookup => Ok(suffice(self.grants().await?)),
+        }
     }
 
     /// The key for Signature 4 in this scope. Deriving it takes as long as the rest of checking a signature.
@@ -75,6 +83,7 @@ pub(crate) struct Accounts {
     member: Client,
     anonymous: Client,
     known: Mutex<BTreeMap<String, (Instant, Arc<Account>)>>,
+    lookups: Lookups,
 }
 
 impl Accounts {
@@ -82,7 +91,8 @@ impl Accounts {
     pub(crate) fn new(config: Config, local_port: LocalPort) -> Result<Self, ConnectError> {
         let member = Client::with_requester(config.clone(), MEMBER, local_port.clone())?;
         let anonymous = Client::with_requester(config.clone(), ANONYMOUS, local_port.clone())?;
-        Ok(Accounts { config, local_port, member, anonymous, known: Mutex::default() })
+        let (known, lookups) = Default::default();
+        Ok(Accounts { config, local_port, member, anonymous, known, lookups })
     }
 
     /// A client that may do everything, for work that is not done on behalf of a key.
@@ -97,10 +107,11 @@ impl Accounts {
 
     /// The account with this id.
     pub(super) async fn get(&self, id: &str) -> Result<Arc<Account>, S3Error> {
-        let known = self.known().get(id).cloned();
-        if let Some((_, account)) = known.as_ref().filter(|(since, _)| since.elapsed() < CACHE_TTL) {
-            return Ok(account.clone());
-        }
+        let recent = || self.known().get(id).filter(|(since, _)| since.elapsed() < CACHE_TTL).cloned();
+        let _lookup = match self.lookups.find(id, recent).await {
+            Cached::Hit((_, account)) => return Ok(account),
+            Cached::Miss(lookup) => lookup,
+        };
         let Some(login) = self.look_up(id).await? else {
             self.known().remove(id);
             let why = "there is no key with this id: `gossamer key add NAME --id ID` makes one";
@@ -119,6 +130,7 @@ impl Accounts {
                     client,
                     signing_key: Mutex::default(),
                     grants: Mutex::default(),
+                    grants_lookups: Lookups::default(),
                 })
             }
         };

@@ -23,6 +23,7 @@ pub(crate) mod settings;
 pub(crate) mod unset;
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -40,6 +41,7 @@ use tokio::time::Instant;
 
 use crate::error::S3Error;
 use crate::lifecycle::rule::Rule;
+use crate::overload::{Cached, Lookups};
 
 /// How long settings are used before the cluster is asked again.
 const CACHE_TTL: Duration = Duration::from_secs(2);
@@ -92,26 +94,30 @@ pub(crate) struct Buckets {
     known: Mutex<BTreeMap<String, (Instant, Arc<Settings>)>>,
     /// When [`Buckets::exists`] did not find these.
     missing: Mutex<BTreeMap<String, Instant>>,
+    lookups: Lookups,
+    /// How often this gateway has changed a bucket. Settings that were read during a change are not cached.
+    changes: AtomicU64,
 }
 
 impl Buckets {
     /// `member` may read everything.
     pub(crate) fn new(member: Client) -> Self {
-        Buckets { member, known: Mutex::default(), missing: Mutex::default() }
+        let (known, missing, lookups, changes) = Default::default();
+        Buckets { member, known, missing, lookups, changes }
     }
 
     /// The settings of a bucket. Fails if the bucket does not exist.
     pub(crate) async fn settings(&self, bucket: &str) -> Result<Arc<Settings>, S3Error> {
-        if let Some((since, settings)) = self.known().get(bucket)
-            && since.elapsed() < CACHE_TTL
-        {
-            return Ok(settings.clone());
+        let recent = || self.known().get(bucket).filter(|(since, _)| since.elapsed() < CACHE_TTL).cloned();
+        match self.lookups.find(bucket, recent).await {
+            Cached::Hit((_, settings)) => Ok(settings),
+            Cached::Miss(_lookup) => Box::pin(self.current(bucket)).await,
         }
-        self.current(bucket).await
     }
 
     /// The same, but never from the cache.
     pub(crate) async fn current(&self, bucket: &str) -> Result<Arc<Settings>, S3Error> {
+        let changes = self.changes.load(Ordering::SeqCst);
         let Some((_, settings)) = self.find(bucket).await? else {
             self.known().remove(bucket);
             return Err(S3Error::no_bucket(bucket));
@@ -121,7 +127,9 @@ impl Buckets {
         if known.len() >= MAX_CACHED_BUCKETS {
             known.clear();
         }
-        known.insert(bucket.to_owned(), (Instant::now(), settings.clone()));
+        if self.changes.load(Ordering::SeqCst) == changes {
+            known.insert(bucket.to_owned(), (Instant::now(), settings.clone()));
+        }
         Ok(settings)
     }
 
@@ -261,6 +269,7 @@ impl Buckets {
 
     /// Asks the cluster again when this bucket is used next.
     pub(crate) fn forget(&self, bucket: &str) {
+        self.changes.fetch_add(1, Ordering::SeqCst);
         self.known().remove(bucket);
         self.missing().remove(bucket);
     }

@@ -2,6 +2,7 @@
 //!
 //! # Layout
 //! - `connections`: how many are served, and the answer to the others
+//! - `lookups`: one request renews a cached value for all
 //! - `turns`: requests wait in line for memory
 //!
 //! # Invariants
@@ -12,9 +13,11 @@
 //! - Room for a third address while two others take all that they may.
 
 mod connections;
+mod lookups;
 mod turns;
 
 pub(crate) use connections::{Admission, Connections, refuse};
+pub(crate) use lookups::{Cached, Lookups};
 pub(crate) use turns::{Turn, Turns};
 
 /// The part of a limit that one address may use.
