@@ -39,8 +39,8 @@ const WARN_INTERVAL: Duration = Duration::from_secs(60);
 const TOO_MANY_FILES: i32 = 24;
 /// ENFILE.
 const TOO_MANY_FILES_IN_SYSTEM: i32 = 23;
-/// How long an alert stays after connections were last kept out. Until then, the operator may not have got in either.
-const ALERT_TIME: Duration = Duration::from_secs(15);
+/// How long a machine stays unhealthy after it last kept connections out. A `status` that was kept out, too, tries again within that time.
+const PROBLEM_TIME: Duration = Duration::from_secs(5);
 
 /// A handshake that has waited for so long is not begun, because its client would give up before the end.
 const MAX_HANDSHAKE_WAIT: Duration = CONNECT.checked_div(2).expect("the divisor is not zero");
@@ -179,7 +179,7 @@ impl Bound {
         let why = advice.map_or_else(|| error.to_string(), |advice| format!("{error}: {advice}"));
         if advice.is_some() {
             let alert = Alert::problem(About::Port, "connections are not accepted", &why);
-            self.world.alerts.raise_for("accept", ALERT_TIME, alert);
+            self.world.alerts.raise_for("accept", PROBLEM_TIME, alert);
         }
         if self.is_to_warn() {
             tracing::warn!(addr = %self.addr, "a connection could not be accepted: {why}");

@@ -3,10 +3,14 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use gossamer_world::alerts::{About, Alert, Alerts};
 
-use super::ALERT_TIME;
+use super::PROBLEM_TIME;
+
+/// How long a warning stays after an address was last refused.
+const WARNING_TIME: Duration = Duration::from_secs(15);
 
 /// A limited number of slots. Clones share them.
 #[derive(Clone)]
@@ -47,7 +51,7 @@ impl ConnectionSlots {
                 "{} has {count} connections, the most for one address: let it open fewer",
                 from.to_canonical()
             );
-            self.alerts.raise_for(&what, ALERT_TIME, Alert::warning(About::Port, &what, next));
+            self.alerts.raise_for(&what, WARNING_TIME, Alert::warning(About::Port, &what, next));
             return None;
         }
         match self.all - taken.values().sum::<usize>() {
@@ -75,7 +79,7 @@ impl Drop for ConnectionSlot {
     fn drop(&mut self) {
         let mut taken = self.slots.taken();
         if taken.values().sum::<usize>() == self.slots.all {
-            self.slots.alerts.raise_for(self.slots.service, ALERT_TIME, self.slots.exhausted());
+            self.slots.alerts.raise_for(self.slots.service, PROBLEM_TIME, self.slots.exhausted());
         }
         match taken.get_mut(&self.from) {
             Some(count) if *count > 1 => *count -= 1,
@@ -97,10 +101,10 @@ mod tests {
         let _first = [1, 1].map(|host| slots.take([10, 0, 0, host].into()));
         assert_eq!(shown(), ["S3 refuses a client"]);
         let last = slots.take([10, 0, 0, 2].into());
-        tokio::time::advance(ALERT_TIME).await;
+        tokio::time::advance(WARNING_TIME).await;
         assert_eq!(shown(), ["S3 takes no more connections"]);
         drop(last);
-        tokio::time::advance(ALERT_TIME).await;
+        tokio::time::advance(PROBLEM_TIME).await;
         assert!(shown().is_empty());
     }
 
