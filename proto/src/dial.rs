@@ -30,6 +30,8 @@ const TLS_ATTEMPTS: u32 = 3;
 const TLS_RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// Pause before TLS is tried again with a server that cannot encrypt. Each attempt costs a connection.
 const PLAIN_SERVER_TTL: Duration = Duration::from_secs(60);
+/// Maximum number of addresses whose failure is remembered.
+const MAX_FAILURES: usize = 1024;
 
 /// Makes connections and proves them.
 pub(crate) struct Dial {
@@ -38,11 +40,17 @@ pub(crate) struct Dial {
     trust: Trust,
     /// What this side proves on encrypted connections; `None` if there is no token.
     credentials: Option<Credentials>,
-    /// Addresses to which the last connection failed, and why if they refused it: gRPC itself loses the reasons.
-    failures: Mutex<BTreeMap<String, Option<Refusal>>>,
+    /// Addresses to which the last connection failed: gRPC itself loses the reasons.
+    failures: Mutex<BTreeMap<String, Failed>>,
     /// Addresses of servers that cannot encrypt, and until when this is assumed.
     plain: Mutex<BTreeMap<String, Instant>>,
     downgrades: Downgrades,
+}
+
+/// An attempt that ended without a connection.
+struct Failed {
+    at: Instant,
+    refusal: Option<Refusal>,
 }
 
 /// Why an address refused a connection.
@@ -80,13 +88,14 @@ impl Dial {
 
     /// Why the last attempt to connect to `addr` was refused.
     pub(crate) fn refusal(&self, addr: &str) -> Option<String> {
-        self.failures().get(addr)?.as_ref().map(|refusal| refusal.why.clone())
+        self.failures().get(addr)?.refusal.as_ref().map(|refusal| refusal.why.clone())
     }
 
     /// Why `addr` refused the last connection, if the reason is that it does not know this machine.
     pub(crate) fn expulsion(&self, addr: &str) -> Option<String> {
         self.failures()
             .get(addr)?
+            .refusal
             .as_ref()
             .filter(|refusal| refusal.expels)
             .map(|refusal| refusal.why.clone())
@@ -122,13 +131,9 @@ impl Dial {
             let connected = patience::within(CONNECT, self.greet(addr, protocol)).await;
             let connected = connected.unwrap_or_else(|| Err(ConnectError::Late(addr.to_owned())));
             match &connected {
-                Err(error) => {
-                    let expels = matches!(error, ConnectError::Unknown { .. });
-                    let refusal = error.is_refusal().then(|| Refusal { why: error.to_string(), expels });
-                    self.failures().insert(addr.to_owned(), refusal)
-                }
-                Ok(_) => self.failures().remove(addr),
-            };
+                Err(error) => self.remember_failure(addr, error),
+                Ok(_) => drop(self.failures().remove(addr)),
+            }
             // A timeout does not say whether TLS would have got through.
             if !matches!(connected, Err(ConnectError::Unencrypted(_) | ConnectError::Late(_))) {
                 self.downgrades.clear(addr);
@@ -192,6 +197,19 @@ impl Dial {
         Ok(stream)
     }
 
+    fn remember_failure(&self, addr: &str, error: &ConnectError) {
+        let expels = matches!(error, ConnectError::Unknown { .. });
+        let refusal = error.is_refusal().then(|| Refusal { why: error.to_string(), expels });
+        let mut failures = self.failures();
+        failures.insert(addr.to_owned(), Failed { at: Instant::now(), refusal });
+        if failures.len() > MAX_FAILURES
+            && let Some(oldest) =
+                failures.iter().min_by_key(|(_, failed)| failed.at).map(|(addr, _)| addr.clone())
+        {
+            failures.remove(&oldest);
+        }
+    }
+
     fn is_plain(&self, addr: &str) -> bool {
         self.plain().get(addr).is_some_and(|until| Instant::now() < *until)
     }
@@ -206,7 +224,7 @@ impl Dial {
         self.plain.lock().expect("nothing panics while holding it")
     }
 
-    fn failures(&self) -> MutexGuard<'_, BTreeMap<String, Option<Refusal>>> {
+    fn failures(&self) -> MutexGuard<'_, BTreeMap<String, Failed>> {
         self.failures.lock().expect("nothing panics while holding it")
     }
 }

@@ -174,3 +174,14 @@ async fn a_slow_relay_is_found() {
     sleep(FORGET_AFTER).await;
     assert_eq!(dial.hindrance("lab:1"), None);
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_oldest_failure_is_forgotten() {
+    let (_, dial) = Servers::new(Server::Encrypts);
+    for addr in (0..=MAX_FAILURES).map(|port| format!("host:{port}")) {
+        dial.remember_failure(&addr, &ConnectError::Late(addr.clone()));
+        sleep(Duration::from_millis(1)).await;
+    }
+    assert_eq!(dial.failures().len(), MAX_FAILURES);
+    assert!(!dial.has_failed("host:0") && dial.has_failed("host:1"));
+}
