@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::future::join_all;
 use futures_util::stream::{FuturesOrdered, FuturesUnordered};
+use gossamer_proto::channel::rpc_result;
 use gossamer_proto::health::{connected_reports, unheard};
 use gossamer_proto::limits::RPC;
 use gossamer_proto::outage::{self, Outage};
@@ -237,8 +238,7 @@ pub(crate) fn describe_once(
         let mut refusals = Vec::new();
         for (addr, mut client) in queue_servers.clients() {
             let answer = patience::within(RPC, client.describe(DescribeRequest { at_once: !is_whole })).await;
-            let late = || Err(Failure::new(Code::Unknown, format!("no answer within {RPC:?}")));
-            match answer.map_or_else(late, |answer| answer.map_err(Failure::from)) {
+            match rpc_result(answer) {
                 Ok(answer) if !answer.get_ref().nodes.is_empty() => {
                     if !refusals.is_empty() && queue_servers.is_configured(&addr) {
                         queue_servers.continue_at(&addr);

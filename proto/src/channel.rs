@@ -380,8 +380,11 @@ pub async fn within_stall<T>(step: impl Future<Output = io::Result<T>>) -> io::R
 
 /// Waits for a small RPC, for at most [`RPC`].
 pub async fn within_rpc<T>(call: impl Future<Output = Result<T, Status>>) -> Result<T, Failure> {
-    match tokio::time::timeout(RPC, call).await {
-        Ok(answer) => answer.map_err(Failure::from),
-        Err(_) => Err(Failure::new(Code::Unknown, format!("no answer within {RPC:?}"))),
-    }
+    rpc_result(tokio::time::timeout(RPC, call).await.ok())
+}
+
+/// The result of a small RPC, which has no answer if [`RPC`] has passed.
+pub fn rpc_result<T>(answer: Option<Result<T, Status>>) -> Result<T, Failure> {
+    let late = || Failure::new(Code::Unknown, format!("no answer within {RPC:?}"));
+    Ok(answer.ok_or_else(late)??)
 }

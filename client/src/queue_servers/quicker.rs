@@ -15,7 +15,8 @@ use gossamer_proto::limits::{RPC, SILENCE};
 use gossamer_proto::v1::{DescribeRequest, NodeState, Request};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{QueueServers, Stream, reported_addresses};
+use super::server::Stream;
+use super::{QueueServers, reported_addresses};
 
 /// Delay of the first turn. Most commands are done by then.
 const FIRST_TURN_DELAY: Duration = Duration::from_millis(100);
