@@ -99,6 +99,8 @@ pub enum Error {
     Node(Box<node::RunError>),
     #[error("queue server: {0}")]
     QueueServer(#[from] queue_server::RunError),
+    #[error("the threads that serve clients cannot be started: {0}")]
+    Workers(io::Error),
     #[error("the MQTT broker cannot run: {0}")]
     Broker(io::Error),
     #[error("the MQTT broker has ended by itself")]

@@ -5,7 +5,7 @@
 //!
 //! # Layout
 //! - [`config`], [`Error`], [`Event`]: what goes in and comes out
-//! - `bind`: the steps before serving; `run`: connects the servers; `servers`: one file for each
+//! - `bind`: the steps before serving; `run`: connects the servers; `servers`: one file for each; [`workers`]: their threads
 //! - [`join`]: which cluster a machine joins or founds; [`wrong_cluster`]: keeps it out of others
 //! - [`credentials`]: the token and the keys in the data folder
 //! - [`folders`]: detects disks that are not mounted; [`owner_only`]: keeps data folders private
@@ -18,6 +18,7 @@
 //!
 //! # Invariants
 //! - Nothing is printed. What the user should know is an [`Event`]; diagnostics go to `tracing`.
+//! - However many clients keep the queue server and the gateways busy, a node's tasks do not wait in line behind theirs.
 //! - The token of a new cluster is saved only after all ports are bound.
 //!
 //! # What it does not guarantee
@@ -43,6 +44,7 @@ pub mod provision;
 pub mod relay;
 mod run;
 mod servers;
+pub mod workers;
 pub mod wrong_cluster;
 
 use std::net::SocketAddr;

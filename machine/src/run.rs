@@ -9,6 +9,7 @@ use gossamer_proto::health::connected_reports;
 use gossamer_proto::limits::BEAT;
 use gossamer_proto::standing::Standing;
 use gossamer_proto::trust::Trust;
+use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
@@ -18,6 +19,7 @@ use crate::config::Role;
 use crate::credentials::members;
 use crate::exposure::Context;
 use crate::servers::{client_config, s3};
+use crate::workers::Workers;
 use crate::{Error, Event, Events, Machine, folders, lan, notify, wrong_cluster};
 
 impl Machine {
@@ -39,7 +41,11 @@ impl Machine {
         if let Some(certificate) = self.config.certificate.clone() {
             tokio::spawn(shutdown.clone().run_until_cancelled_owned(certificate.monitor()));
         }
-        let mut servers = self.start(discovery, &context, &shutdown)?;
+        // A heartbeat passes through several tasks. If each waited behind thousands of connections, the followers would elect another leader.
+        let has_both = self.queue.is_some() && !self.nodes.is_empty();
+        let apart = has_both.then(|| Workers::start("clients")).transpose().map_err(Error::Workers)?;
+        let for_clients = apart.as_ref().map_or_else(Handle::current, |workers| workers.handle().clone());
+        let mut servers = self.start(discovery, &context, &for_clients, &shutdown)?;
         let mut ended = Ok(());
         while let Some(server) = servers.join_next().await {
             shutdown.cancel();
@@ -104,6 +110,7 @@ impl Machine {
         self,
         discovery: Option<discovery::Handle>,
         context: &Arc<Context>,
+        for_clients: &Handle,
         shutdown: &CancellationToken,
     ) -> Result<JoinSet<Result<(), Error>>, Error> {
         let Machine { config, trust, queue, mut nodes, s3, .. } = self;
@@ -113,6 +120,7 @@ impl Machine {
             context.start(&config, node.config.advertise.clone(), &mut servers, shutdown);
         }
         if let Some(mut queue) = queue {
+            let _spawns_there = for_clients.enter();
             queue.config.certificate = Some(context.certificate.clone());
             queue.config.leaders_beside = context.leaders_beside.clone();
             for node in &mut nodes {
