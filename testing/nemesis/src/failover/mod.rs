@@ -10,6 +10,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
+use gossamer_proto::limits::CONNECT;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 use serde::Serialize;
@@ -198,7 +199,11 @@ fn inject(
             let begun = firewall.cut(&cluster.lab, &pairs)?;
             let undo = move |cluster: &Cluster| {
                 after(begun);
-                firewall.repair(&cluster.lab, &pairs).map(drop)
+                firewall.repair(&cluster.lab, &pairs)?;
+                // Connections that began during the cut are made only when TCP repeats their first packet. Until then, the next fault
+                // would overlap with this one.
+                sleep(CONNECT);
+                Ok(())
             };
             (begun, Box::new(undo))
         }
