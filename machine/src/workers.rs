@@ -7,9 +7,9 @@ use std::time::Duration;
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::oneshot;
 
-/// How long an idle thread for blocking calls stays alive. These threads take turns, so one call per second keeps as many threads alive as
-/// this timeout has seconds, each with its own stack and allocator cache.
-const IDLE_THREAD_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long an idle thread for blocking calls stays alive. These threads take turns, so after a burst as many stay as there are calls in this
+/// time, each with its own stack and allocator cache. Even a node with little work makes dozens of calls a second.
+const IDLE_THREAD_TIMEOUT: Duration = Duration::from_millis(250);
 /// How long the end waits for blocking calls. One that is still blocked, such as a read from a terminal, must not delay it.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(100);
 
@@ -62,4 +62,34 @@ pub fn on_this_thread() -> io::Result<Runtime> {
 
 fn build(builder: &mut Builder) -> io::Result<Runtime> {
     builder.thread_keep_alive(IDLE_THREAD_TIMEOUT).enable_all().build()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::HashSet;
+    use std::sync::{Arc, Barrier};
+    use std::thread;
+
+    use super::*;
+
+    /// Thirty calls a second do not keep the threads of an earlier burst alive.
+    #[test]
+    fn the_threads_of_a_burst_end() {
+        let (runtime, all_run) = (on_this_thread().unwrap(), Arc::new(Barrier::new(32)));
+        let join = |all_run: Arc<Barrier>| {
+            runtime.spawn_blocking(move || {
+                all_run.wait();
+                thread::current().id()
+            })
+        };
+        let calls: Vec<_> = (0..32).map(|_| join(all_run.clone())).collect();
+        let burst: HashSet<_> = calls.into_iter().map(|call| runtime.block_on(call).unwrap()).collect();
+        let call = |_| {
+            thread::sleep(Duration::from_millis(33));
+            runtime.block_on(runtime.spawn_blocking(|| thread::current().id())).unwrap()
+        };
+        let later: Vec<_> = (0..128).map(call).collect();
+        let left = burst.iter().filter(|thread| later[96..].contains(thread)).count();
+        assert!(left <= 16, "{left} of 32 threads are left");
+    }
 }
