@@ -1,0 +1,111 @@
+# shellcheck shell=bash disable=SC2154 # ./test sets `built` and `results`
+# The parts of `./test --long`, which sources this file. Each prints its results; docs/reliability.md explains the figures.
+
+long_parts=(packages seeds drops bugs relays disks releases sizes s3 address mounts nemesis spread back failover fuzz soak overload)
+
+unpack_program() {
+    local archives
+    archives=$(ls -t target/package/*-linux-"$(uname -m)".tar.gz)
+    tar -xzf "${archives%%$'\n'*}" -C target gossamer
+    touch "$results/packaged"
+}
+
+# Sets `shipped` to the program whose times and memory are judged: $GOSSAMER, or else that of a new package.
+find_shipped() {
+    shipped=${GOSSAMER:-target/gossamer}
+    if [ -n "${GOSSAMER:-}" ] || [ -e "$results/packaged" ]; then return; fi
+    deploy/package
+    unpack_program
+}
+
+nemesis() { GOSSAMER=$built/gossamer "$built/gossamer-nemesis" "$@" --seed "$seed"; }
+
+long_packages() {
+    deploy/package
+    unpack_program
+    target/gossamer demo
+    deploy/check-package
+}
+
+long_seeds() { "$built/gossamer-sim" seeds "${GOSSAMER_SEEDS:-0..10000}"; }
+long_drops() { "$built/gossamer-sim" drops 0..20000; }
+long_bugs() { "$built/gossamer-sim" bugs; }
+long_relays() { "$built/gossamer-sim" relays 0..3; }
+long_disks() { GOSSAMER_LONG=1200 suite gossamer-nemesis --test it; }
+
+long_releases() {
+    local commit
+    # Releases 0.1.0 and 0.2.0.
+    for commit in b6aee0f e956c171; do
+        [ -n "${GOSSAMER_RELEASES:-}" ] || testing/testbed/release $commit target/releases
+    done
+    GOSSAMER_RELEASES=$(readlink -e "${GOSSAMER_RELEASES:-target/releases}") \
+        suite gossamer --test it -- lan::releases:: lan::rise:: lan::relays::beside lan::copies::in_an
+}
+
+long_sizes() {
+    GOSSAMER_LONG=1 suite gossamer --test it -- lan::copies::a_
+    GOSSAMER_CHANGES=20000 suite gossamer --test it -- watch::replay
+    GOSSAMER_NAMES=100000 GOSSAMER_FILM=5000 suite gossamer --test it -- page:: --nocapture
+}
+
+long_s3() {
+    GOSSAMER_LONG=1 suite gossamer --test it -- s3::programs
+    FULL_TLS_BURST=1 suite gossamer --test it -- s3::overload
+    GOSSAMER_LONG=1 suite gossamer --test it -- s3::import::from_minio
+}
+
+long_address() { GOSSAMER_LONG=1 suite gossamer --test it -- lan::address::failover --nocapture; }
+long_mounts() { GOSSAMER=$built/gossamer gateways/mount/tests/check; }
+long_nemesis() { nemesis run --seconds 3600 --complete; }
+
+long_spread() {
+    nemesis run --seconds 1200 --chunk-disks 2 --copies 2
+    nemesis run --seconds 1200 --copies 3 --arbiter
+    nemesis run --seconds 1200 --chunk-disks 2 --nodes 3 --arbiter
+}
+
+long_back() { nemesis back --rounds 100; }
+
+long_failover() {
+    find_shipped
+    nemesis failover --program "$shipped" --kills 100 --stops 100 --pauses 50 --cuts 50 --others 50
+}
+
+long_fuzz() { testing/fuzz/run 300; }
+
+long_soak() {
+    find_shipped
+    GOSSAMER=$shipped testing/soak/run 60 20 "$seed"
+}
+
+long_overload() {
+    find_shipped
+    cargo run --locked --release -p gossamer-nemesis -- overload --program "$shipped"
+}
+
+# long [SEED] [PART...]. A part that fails does not keep the others from running.
+long() {
+    local seed=$RANDOM part code failed=()
+    if [[ ${1:-} =~ ^[0-9]+$ ]]; then seed=$1 && shift; fi
+    [ $# != 0 ] || set -- "${long_parts[@]}"
+    for part; do
+        declare -F "long_$part" >/dev/null || { echo "there is no part '$part', only: ${long_parts[*]}" >&2 && exit 2; }
+    done
+    install_tools
+    testing/testbed/probe lab || { echo "./test --long needs root with all privileges" >&2 && exit 1; }
+    export GOSSAMER_NO_SKIPS=1 RUST_TEST_THREADS=2
+    build
+    for part; do
+        echo "=== $part, seed $seed ($SECONDS s)"
+        rm -f "$results/failed"
+        # Left of `||`, the shell would ignore `set -e`.
+        set +e
+        (set -e; "long_$part")
+        code=$?
+        set -e
+        if [ $code != 0 ] || [ -e "$results/failed" ]; then failed+=("$part"); fi
+    done
+    echo "=== $(($# - ${#failed[@]})) of $# parts passed${failed[*]:+; to repeat the others: ./test --long $seed ${failed[*]}}"
+    [ ${#failed[@]} = 0 ] || touch "$results/failed"
+}
