@@ -1,7 +1,7 @@
 //! `gossamer-nemesis`: injects faults into a cluster of real processes on a LAN of network namespaces, and checks what its clients saw.
 
-use std::path::PathBuf;
-use std::process::ExitCode;
+use std::path::{Path, PathBuf};
+use std::process::{Command, ExitCode};
 use std::time::Duration;
 
 use anyhow::Context;
@@ -166,7 +166,7 @@ fn run_random_faults(place: &LabOptions, what: &Run) -> anyhow::Result<()> {
     let temporary = tempfile::Builder::new().prefix("gossamer-nemesis-").tempdir()?;
     let folder = place.folder.clone().unwrap_or_else(|| temporary.path().to_owned());
     let plan = place.plan(what.layout, what.nodes, folder);
-    let missing = [Need::Fuse, Need::ClockFaults].map(|need| need.check().err());
+    let missing = [Need::Fuse.check().err().map(Into::into), check_clock_faults(&place.program).err()];
     for missing in missing.iter().flatten() {
         anyhow::ensure!(!what.complete, "{missing}: without it the run cannot be complete");
         eprintln!("gossamer-nemesis: {missing}: SKIPPED the faults that need it");
@@ -189,6 +189,15 @@ fn run_random_faults(place: &LabOptions, what: &Run) -> anyhow::Result<()> {
     }
     let summary = ended.with_context(|| format!("seed {}; logs: {}", place.seed, logs.display()))?;
     println!("{summary}");
+    Ok(())
+}
+
+/// Clocks jump through a preloaded library, which a static program does not load.
+fn check_clock_faults(program: &Path) -> anyhow::Result<()> {
+    Need::ClockFaults.check()?;
+    let loaded = Command::new(program).arg("--version").env("LD_TRACE_LOADED_OBJECTS", "1").output()?;
+    let is_dynamic = String::from_utf8_lossy(&loaded.stdout).contains("libc.so");
+    anyhow::ensure!(is_dynamic, "clock faults need a dynamically linked program, as `cargo build` makes it");
     Ok(())
 }
 
