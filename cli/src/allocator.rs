@@ -16,6 +16,9 @@ use tikv_jemallocator::Jemalloc;
 static OPTIONS: &[u8] =
     b"narenas:2,dirty_decay_ms:500,muzzy_decay_ms:0,oversize_threshold:0,tcache_max:32768,lg_tcache_nslots_mul:-1,thp:never\0";
 
+/// sled's histograms and page tables have at least this size. They stay almost empty, and take no memory unless they are written to.
+const MIN_TABLE_BYTES: usize = 512 << 10;
+
 #[global_allocator]
 static ALLOCATOR: Allocator = Allocator;
 
@@ -33,7 +36,7 @@ unsafe impl GlobalAlloc for Allocator {
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
         // SAFETY: the caller meets the same conditions, and a block that is not null has room for the size of its layout.
         unsafe {
-            if layout.size() > CATALOGUE_SEGMENT_BYTES {
+            if layout.size() >= MIN_TABLE_BYTES && layout.size() != CATALOGUE_SEGMENT_BYTES {
                 return Jemalloc.alloc_zeroed(layout);
             }
             let block = Jemalloc.alloc(layout);
@@ -52,5 +55,26 @@ unsafe impl GlobalAlloc for Allocator {
     unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
         // SAFETY: the caller meets the same conditions.
         unsafe { Jemalloc.dealloc(block, layout) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::hint::black_box;
+
+    fn resident_mib() -> usize {
+        let status = std::fs::read_to_string("/proc/self/status").unwrap();
+        let kib = status.split_whitespace().skip_while(|word| *word != "VmRSS:").nth(1).unwrap();
+        kib.parse::<usize>().unwrap() >> 10
+    }
+
+    /// There are so many, 512 MiB of each size, that what other tests allocate meanwhile does not matter.
+    #[test]
+    fn empty_tables_take_no_memory() {
+        for bytes in [512 << 10, 2 << 20, 4 << 20] {
+            let before = resident_mib();
+            let _tables: Vec<_> = (0..(512 << 20) / bytes).map(|_| black_box(vec![0_u8; bytes])).collect();
+            assert!(resident_mib() < before + 256, "tables of {bytes} bytes");
+        }
     }
 }
