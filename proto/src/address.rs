@@ -1,7 +1,7 @@
 //! Turns addresses as people type and paste them into addresses to connect to or to listen on. `parts` takes them apart.
 //!
 //! # Invariants
-//! - Every result is also a valid input, and stays the same.
+//! - Every result is also a valid input, and stays the same. An IPv6 address from [`host`] may need its brackets for that.
 //! - An address is never guessed: text that can be read in two ways is refused, and the error shows both.
 //!
 //! # What it does not guarantee
@@ -187,6 +187,7 @@ mod tests {
             ("http://host:4069/metrics", "\"/metrics\" does not belong"),
             ("host :5000", "\" :5000\" does not belong"),
             ("me:secret@host", "before the @"),
+            ("me:secret://1@host", "before the @"),
             ("C:\\gossamer\\token", "a path"),
             ("/run/gossamer", "a path"),
             ("fe80::7", "fe80::7%eth0"),

@@ -15,7 +15,7 @@ pub fn normalize(given: &str) -> Result<String, RegistryError> {
     if text.starts_with('/') {
         return Ok(format!("unix://{text}"));
     }
-    let (scheme, rest) = text.split_once("://").unwrap_or(("redis", text));
+    let (scheme, rest) = split_scheme(text).unwrap_or(("redis", text));
     let scheme = match scheme.to_ascii_lowercase().as_str() {
         "redis" | "valkey" | "tcp" => "redis",
         "rediss" | "valkeys" => "rediss",
@@ -32,6 +32,11 @@ pub fn normalize(given: &str) -> Result<String, RegistryError> {
         at.strip_suffix(&format!(":{PORT}")).filter(|_| !host.ends_with(&PORT.to_string())).unwrap_or(&at);
     let user = user.map(|user| format!("{}@", escaped(user))).unwrap_or_default();
     Ok(format!("{scheme}://{user}{at}{path}"))
+}
+
+/// The scheme and what follows it. A `://` within a password or a query ends no scheme.
+fn split_scheme(url: &str) -> Option<(&str, &str)> {
+    url.split_once("://").filter(|(scheme, _)| !scheme.is_empty() && !scheme.contains([':', '@', '/', '?']))
 }
 
 /// The address of a registry without a server: its members, each with its port.
@@ -63,7 +68,7 @@ fn escaped(user: &str) -> String {
 
 /// An address without its password, so that it may be shown. The address need not be valid.
 pub fn without_password(url: &str) -> String {
-    let (scheme, rest) = url.split_once("://").map_or(("", url), |(scheme, rest)| (scheme, rest));
+    let (scheme, rest) = split_scheme(url).unwrap_or(("", url));
     // The address of a socket has its password in the query, and no user before the path.
     if rest.starts_with('/') {
         return url.split('?').next().unwrap_or_default().to_owned();
@@ -95,6 +100,7 @@ mod tests {
             ("valkeys://u:p@h", "rediss://u:p@h"),
             ("redis://u:a/b#c?d@e@h:1", "redis://u:a%2Fb%23c%3Fd%40e@h:1"),
             ("redis://:p%40@h", "redis://:p%40@h"),
+            ("u:a://b@h", "redis://u:a:%2F%2Fb@h"),
             ("/run/redis/redis.sock", "unix:///run/redis/redis.sock"),
             ("unix:///run/redis.sock?pass=p&user=u", "unix:///run/redis.sock?pass=p&user=u"),
             ("DRiP://A1, b1:4073,fd00::3", "drip://a1:4072,b1:4073,[fd00::3]:4072"),
@@ -126,6 +132,9 @@ mod tests {
             ("redis://u:a@b@h/1", "redis://u:***@h/1"),
             ("redis://u:a/b?c@h/1", "redis://u:***@h/1"),
             ("u:p@h", "u:***@h"),
+            ("u:a://b@h", "u:***@h"),
+            ("u:p@h?from=unix:///s", "u:***@h"),
+            ("/run/redis.sock?pass=a://b", "/run/redis.sock"),
             ("", ""),
         ] {
             assert_eq!(without_password(url), shown);

@@ -130,6 +130,10 @@ fn bare(mut text: &str) -> Result<&str, AddressError> {
     {
         return Err(AddressError::Path);
     }
+    // Checked first, because the other errors would show parts of a password.
+    if text.contains('@') {
+        return Err(AddressError::Rest("what is before the @".to_owned()));
+    }
     if let Some((scheme, rest)) = text.split_once("://") {
         if !["http", "tcp", "grpc", "gossamer"].contains(&scheme.to_ascii_lowercase().as_str()) {
             return Err(AddressError::Scheme(excerpt(scheme)));
@@ -137,9 +141,6 @@ fn bare(mut text: &str) -> Result<&str, AddressError> {
         text = rest;
     }
     let text = text.trim_start_matches('/').trim_end_matches('/');
-    if text.contains('@') {
-        return Err(AddressError::Rest("what is before the @".to_owned()));
-    }
     match text.find(|letter: char| matches!(letter, '/' | '?' | '#') || is_blank(letter)) {
         Some(end) => Err(AddressError::Rest(format!("{:?}", excerpt(&text[end..])))),
         None if text.is_empty() => Err(AddressError::Empty),
