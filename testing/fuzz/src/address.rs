@@ -3,7 +3,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use gossamer_proto::address::{AddressError, Listen, each, host, is_loopback, reached};
+use gossamer_proto::address::{Listen, each, host, is_loopback, reached};
 use gossamer_proto::domain::cluster_names;
 use gossamer_proto::exposure::floating_addresses;
 use gossamer_proto::networks::Networks;
@@ -33,12 +33,8 @@ pub fn run(bytes: &[u8]) {
             let addr = listen.or(SocketAddr::from(([10, 0, 0, 7], 4068)));
             assert_eq!(addr.to_string().parse::<Listen>().unwrap().or(addr), addr, "{typed:?}");
         }
-        if let Ok(bare) = host(typed) {
-            match host(&bare) {
-                // An IPv6 address whose end looks like a port needs its brackets back.
-                Err(AddressError::Ambiguous { .. }) => assert_eq!(host(&format!("[{bare}]")), Ok(bare)),
-                again => assert_eq!(again, Ok(bare), "{typed:?}"),
-            }
+        if let Ok(host_typed) = host(typed) {
+            assert_eq!(host(&host_typed).as_ref(), Ok(&host_typed), "{typed:?}");
         }
     }
     if let Ok(networks) = text.parse::<Networks>() {
