@@ -1,7 +1,7 @@
 //! Turns addresses as people type and paste them into addresses to connect to or to listen on. `parts` takes them apart.
 //!
 //! # Invariants
-//! - Every result is also a valid input, and stays the same. An IPv6 address from [`host`] may need its brackets for that.
+//! - Every result is also a valid input, and stays the same.
 //! - An address is never guessed: text that can be read in two ways is refused, and the error shows both.
 //!
 //! # What it does not guarantee
@@ -56,6 +56,10 @@ pub fn host(typed: &str) -> Result<String, AddressError> {
         (_, Some(port)) => Err(AddressError::PortUnwanted(port)),
         (None, None) => Err(AddressError::Empty),
         (Some(Host::Ip(ip)), None) if ip.is_unspecified() => Err(AddressError::All(ip.to_string())),
+        // Without brackets, the end of `fd00::7:4068` could be a port. With all eight groups, it cannot.
+        (Some(Host::Ip(IpAddr::V6(ip))), None) if Parts::of(&ip.to_string()).is_err() => {
+            Ok(ip.segments().map(|group| format!("{group:x}")).join(":"))
+        }
         (Some(host), None) => Ok(host.to_string().trim_matches(['[', ']']).to_owned()),
     }
 }
@@ -234,6 +238,9 @@ mod tests {
         }
         assert_eq!("here.example:1".parse::<Listen>(), Err(AddressError::Named("here.example".to_owned())));
         assert_eq!(host(" [FD00::7] ").as_deref(), Ok("fd00::7"));
+        for typed in ["[fd00::7:4068]", "fd00:0:0:0:0:0:7:4068"] {
+            assert_eq!(host(typed).as_deref(), Ok("fd00:0:0:0:0:0:7:4068"));
+        }
         assert_eq!(host("here.example").as_deref(), Ok("here.example"));
         assert_eq!(host("10.0.0.7:4168"), Err(AddressError::PortUnwanted(4168)));
         assert!(host("0.0.0.0").is_err() && host("").is_err());
