@@ -16,7 +16,7 @@ use crate::limits::STALL;
 /// takes at least as long as sending half a megabyte.
 const MAX_IDLE_PER_ADDRESS: usize = 32;
 
-/// Idle connections by their addresses. Clones share them.
+/// Idle connections by their addresses, the oldest first. Clones share them.
 pub(crate) struct Idle<C> {
     clock: Arc<dyn Clock>,
     waiting: Arc<Mutex<BTreeMap<String, Vec<IdleConnection<C>>>>>,
@@ -51,19 +51,23 @@ impl<C> Idle<C> {
             let found =
                 if self.has_expired(one.since) { IdleState::Closed } else { state(&mut one.connection) };
             match found {
-                IdleState::Ready => return Some(waiting.swap_remove(at).connection),
+                IdleState::Ready => return Some(waiting.remove(at).connection),
                 IdleState::Busy => {}
-                IdleState::Closed => drop(waiting.swap_remove(at)),
+                IdleState::Closed => drop(waiting.remove(at)),
             }
         }
         None
     }
 
-    /// Keeps a connection for the next request, unless there are enough.
+    /// Keeps a connection for the next request, unless there are enough. Closes the expired ones of all addresses, also of those that are
+    /// never asked again.
     pub(crate) fn put(&self, addr: &str, connection: C) {
         let mut waiting = self.waiting();
+        waiting.retain(|_, others| {
+            others.drain(..others.iter().take_while(|other| self.has_expired(other.since)).count());
+            !others.is_empty()
+        });
         let waiting = waiting.entry(addr.to_owned()).or_default();
-        waiting.retain(|other| !self.has_expired(other.since));
         if waiting.len() < MAX_IDLE_PER_ADDRESS {
             waiting.push(IdleConnection { connection, since: Moment::now(&*self.clock) });
         }
@@ -116,5 +120,15 @@ mod tests {
         assert_eq!(idle.take("lab:1", state), None);
         keep();
         assert_eq!(idle.take("lab:1", state), Some(1));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_former_address_keeps_no_descriptors() {
+        let idle = Idle::new(Arc::new(AtomicU64::new(1_700_000_000_000)));
+        let connection = Arc::new(());
+        idle.put("former:1", connection.clone());
+        advance(STALL).await;
+        idle.put("lab:1", Arc::new(()));
+        assert_eq!((Arc::strong_count(&connection), idle.waiting().len()), (1, 1));
     }
 }
