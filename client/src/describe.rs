@@ -252,7 +252,7 @@ pub(crate) fn describe_once(
                             others.filter(|other| other.epoch == last && outage::leader(other).is_some());
                         description = same.last().unwrap_or(description);
                     }
-                    queue_servers.learn(&reported_addresses(&description));
+                    queue_servers.learn_from(&description);
                     if is_whole {
                         add_unheard_members(&mut description, queue_servers, &addr).await;
                     }

@@ -10,6 +10,11 @@ pub trait Progress: Send + Sync {
     fn moved(&self, bytes: u64);
     /// Nothing moves for now. `why` is the reason, in words for the user.
     fn waiting(&self, why: &str);
+    /// Whether [`Progress::waiting`] reaches anybody. If not, the client asks the cluster for a reason only in time for its error: such
+    /// questions add to the load of a busy cluster.
+    fn wants_reasons(&self) -> bool {
+        true
+    }
 }
 
 /// Ignores all reports.
@@ -19,4 +24,7 @@ impl Progress for Silent {
     fn total(&self, _bytes: Option<u64>) {}
     fn moved(&self, _bytes: u64) {}
     fn waiting(&self, _why: &str) {}
+    fn wants_reasons(&self) -> bool {
+        false
+    }
 }

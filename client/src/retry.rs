@@ -22,6 +22,8 @@ const WAIT_REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// After a slow answer, the first message waits twice as long as that answer took, up to this time. Otherwise each client of an overloaded
 /// cluster would add a question to each request.
 const MAX_FIRST_REPORT_DELAY: Duration = Duration::from_secs(5);
+/// Time until the client looks for a cause that only its error would show. An overloaded cluster answers sooner.
+const UNREPORTED_CAUSE_DELAY: Duration = Duration::from_secs(10);
 /// How often the client looks for a cause as long as there is none to report. A node that has just fallen silent is not noticed
 /// at once.
 const CAUSE_POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -192,8 +194,11 @@ impl<'a> RetryBudget<'a> {
     /// Time until the client should check why there is no answer; shorter if the time limit is short.
     fn until_cause_check(&self) -> Duration {
         let usual = 2 * self.client.0.queue_servers.last_answer_time();
-        let first =
-            self.since + usual.clamp(WAIT_REPORT_INTERVAL, MAX_FIRST_REPORT_DELAY).min(self.limit / 2);
+        let delay = match self.progress.wants_reasons() {
+            true => usual.clamp(WAIT_REPORT_INTERVAL, MAX_FIRST_REPORT_DELAY),
+            false => UNREPORTED_CAUSE_DELAY,
+        };
+        let first = self.since + delay.min(self.limit / 2);
         let is_clear = self.cause.as_ref().is_some_and(|cause| !cause.is_passing);
         let again = if is_clear { WAIT_REPORT_INTERVAL } else { CAUSE_POLL_INTERVAL };
         let next =

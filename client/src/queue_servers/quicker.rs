@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use gossamer_proto::channel::within_rpc;
 use gossamer_proto::limits::{RPC, SILENCE};
-use gossamer_proto::v1::{DescribeRequest, NodeState, Request};
+use gossamer_proto::v1::{DescribeRequest, Description, NodeState, Request};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::server::Stream;
@@ -24,6 +24,8 @@ const FIRST_TURN_DELAY: Duration = Duration::from_millis(100);
 const TURN_INTERVAL: Duration = Duration::from_secs(1);
 /// Number of turns after which the client asks the cluster again for its queue servers.
 const TURNS_PER_REFRESH: usize = 10;
+/// For so long after any description, the client does not ask for the queue servers.
+const DESCRIPTION_TTL: Duration = Duration::from_secs(5);
 /// A turn has a comparison if there were so many requests since the last one. In an overloaded cluster each client gets few requests done,
 /// and comparisons with their connections would be a large part of the load.
 const REQUESTS_PER_COMPARISON: usize = 32;
@@ -47,6 +49,7 @@ struct ComparisonState {
     /// Requests since the last comparison.
     requests: usize,
     compared: usize,
+    described_at: Option<Instant>,
     /// For each server, when it was last in use and how long it took to answer then.
     in_use: BTreeMap<usize, (Instant, Duration)>,
 }
@@ -65,6 +68,7 @@ impl Comparisons {
             turn: 0,
             requests: 0,
             compared: 0,
+            described_at: None,
             in_use: BTreeMap::new(),
         };
         Comparisons { state: Mutex::new(state), began: AtomicBool::new(false) }
@@ -134,10 +138,20 @@ impl QueueServers {
         }
     }
 
+    /// Learns the queue servers that a description reports.
+    pub(crate) fn learn_from(&self, description: &Description) {
+        self.comparisons.state().described_at = Some(Instant::now());
+        self.learn(&reported_addresses(description));
+    }
+
     async fn ask_for_others(&self, current: usize) {
+        // A client that writes has just asked for the log's index. Thousands that connect at once should not ask twice.
+        if self.comparisons.state().described_at.is_some_and(|at| at.elapsed() < DESCRIPTION_TTL) {
+            return;
+        }
         let mut client = self.servers()[current].client.clone();
         if let Ok(description) = within_rpc(client.describe(DescribeRequest::default())).await {
-            self.learn(&reported_addresses(description.get_ref()));
+            self.learn_from(description.get_ref());
         }
     }
 

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use bytes::{Buf, Bytes, BytesMut};
-use gossamer_client::{Client, Config};
+use gossamer_client::{Client, Config, Progress};
 use gossamer_proto::Protocol;
 use gossamer_proto::channel::{Body, full};
 use gossamer_proto::hash::Hash;
@@ -91,10 +91,10 @@ impl Fake {
         Client::new(Config { patience, ..Config::new(World::real(), vec![self.queue.clone()]) }).unwrap()
     }
 
-    /// A client that knows these queue servers.
+    /// A client that knows these queue servers, and whose user wants to know why it waits.
     pub(crate) fn client_of(queue_servers: &[&Fake]) -> Client {
         let queues = queue_servers.iter().map(|fake| fake.queue.clone()).collect();
-        Client::new(Config::new(World::real(), queues)).unwrap()
+        Client::new(Config { progress: Arc::new(User), ..Config::new(World::real(), queues) }).unwrap()
     }
 
     /// The number of requests for this queue that reached this queue server.
@@ -195,6 +195,14 @@ impl Fake {
         assert!(buffer.is_empty(), "the body ends with a frame");
         Ok(hyper::Response::new(full(Bytes::new())))
     }
+}
+
+struct User;
+
+impl Progress for User {
+    fn total(&self, _: Option<u64>) {}
+    fn moved(&self, _: u64) {}
+    fn waiting(&self, _: &str) {}
 }
 
 async fn bind(world: &World) -> Bound {

@@ -93,6 +93,16 @@ async fn slow_as_usual() {
     assert_eq!(other.requests_for(Queue::Unspecified), 0);
 }
 
+/// A client that reports to nobody asks an overloaded cluster only for what its write needs.
+#[tokio::test]
+async fn no_questions_for_nobody() {
+    let fake = Fake::start().await;
+    fake.state().heard = led();
+    let slow = fake.queue_server(Duration::from_secs(2)).await;
+    slow.client().put_bytes("a", content(1), PutOptions::default()).await.unwrap();
+    assert_eq!(fake.state().described[&slow.queue], 1);
+}
+
 /// On a slow link, an answer may be queued behind the answers to other requests. While those arrive, even a client with a short timeout
 /// keeps waiting.
 #[tokio::test]
