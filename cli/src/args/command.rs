@@ -413,7 +413,7 @@ pub(crate) enum Command {
         another node replaces it. Settings are stored in the cluster and apply to every node."
     )]
     Config(Config),
-    /// Run a node, which stores all files; or remove one
+    /// Run a node, which stores files; or remove one
     #[command(
         disable_help_subcommand = true,
         args_conflicts_with_subcommands = true,

@@ -46,10 +46,10 @@ fn apart(items: &[Item], is_elsewhere: bool) -> Result<(), Failure> {
     for (position, item) in items.iter().enumerate() {
         let (from, to) = (item.from(), item.to());
         if from == to && !is_elsewhere {
-            return refused(format!("{from} would be copied to itself"));
+            return refused(format!("{from} would replace itself"));
         }
         if name::is_folder(from) && to.starts_with(from) && !is_elsewhere {
-            return refused(format!("{from} would be copied into itself, to {to}"));
+            return refused(format!("{from} would go into itself, to {to}"));
         }
         let meets = |other: &&Item| {
             let (one, two) = (as_folder(to), as_folder(other.to()));
