@@ -106,7 +106,7 @@ fn history(scrape: &mut Scrape, description: &Description) {
     let since_ms = history.begins_ms.max(history.shortened_to_ms);
     let window_ms =
         if since_ms == 0 { 0 } else { best.unix_ms.saturating_sub(since_ms).min(history.keep_ms) };
-    let help = "How far undo reaches back. If it has given way for lack of space, the shortest reach.";
+    let help = "How far undo reaches back. If it has given way, the shortest reach.";
     scrape.number("undo_window_seconds", help, window_ms / 1000);
 }
 

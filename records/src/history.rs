@@ -85,6 +85,24 @@ impl v1::FolderSnapshot {
     }
 }
 
+impl v1::BucketHistory {
+    /// Whether undo has released the last record before its time.
+    pub fn is_shortened(&self) -> bool {
+        self.shortening() != v1::Shortening::None
+    }
+}
+
+impl v1::Shortening {
+    /// The end of a sentence that says how far undo reaches back.
+    pub fn clause(self) -> &'static str {
+        match self {
+            Self::None => "",
+            Self::LackOfSpace => ", for lack of space",
+            Self::KeepRows => ", because of the setting keep-rows",
+        }
+    }
+}
+
 impl v1::DefaultRetention {
     /// How long a new version is locked.
     pub fn duration_ms(&self) -> u64 {

@@ -134,7 +134,7 @@ fn reach(bucket: &str, history: &v1::BucketHistory) -> String {
     if history.keep_ms() == 0 {
         return format!("undo is off there; `gossamer bucket {bucket}/ --keep 3d` turns it on");
     }
-    let why = if history.is_shortened { ", for lack of space" } else { "" };
+    let why = history.shortening().clause();
     // The beginning of the next second is the first moment after the horizon.
     format!(
         "undo reaches back only to {} (log index {}){why}",

@@ -132,7 +132,8 @@ fn restored((key, value): Row, saved: v1::Moment) -> Result<Row, BackendError> {
         }
         [bucket::KIND, ..] => {
             let mut bucket: v1::BucketHistory = message(value, "a bucket")?;
-            (bucket.horizon, bucket.horizon_ms, bucket.is_shortened) = (index, saved.unix_ms, false);
+            (bucket.horizon, bucket.horizon_ms) = (index, saved.unix_ms);
+            bucket.set_shortening(v1::Shortening::None);
             bucket.retained = without_undo(bucket.retained);
             bucket.encode_to_vec()
         }

@@ -2,7 +2,7 @@
 
 use gossamer_client::Client;
 use gossamer_proto::history::{DAY_MS, MINUTE_MS};
-use gossamer_proto::v1::NodeReport;
+use gossamer_proto::v1::{NodeReport, Shortening};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde::Serialize;
@@ -42,6 +42,9 @@ struct Undo {
     shortened_since_ms: Option<u64>,
     /// The one with the shortest reach, if this client may know it.
     shortest_bucket: Option<String>,
+    /// Why that one was shortened.
+    #[serde(skip)]
+    shortening: Shortening,
     /// Number of buckets that have turned it on for themselves.
     #[serde(skip)]
     own_buckets: u64,
@@ -68,6 +71,7 @@ impl History {
                 shortened_buckets: history.shortened_buckets,
                 shortened_since_ms: (history.shortened_buckets > 0).then_some(history.shortened_to_ms),
                 shortest_bucket: None,
+                shortening: Shortening::None,
                 own_buckets: history.undo_buckets,
             },
             snapshots: Kept { count: history.snapshots, bytes: snapshots.bytes },
@@ -82,8 +86,11 @@ impl History {
     pub(super) async fn name_shortest(&mut self, client: &Client) {
         let Some(since_ms) = self.undo.shortened_since_ms else { return };
         let mut buckets = client.bucket_histories().await.unwrap_or_default().into_iter();
-        let shortest = buckets.find(|it| it.history.is_shortened && it.history.horizon_ms >= since_ms);
-        self.undo.shortest_bucket = shortest.map(|bucket| bucket.name + "/");
+        let shortest = buckets.find(|it| it.history.is_shortened() && it.history.horizon_ms >= since_ms);
+        if let Some(bucket) = shortest {
+            self.undo.shortening = bucket.history.shortening();
+            self.undo.shortest_bucket = Some(bucket.name + "/");
+        }
     }
 
     /// Labels with their texts; sizes in bytes if `exact`.
@@ -119,7 +126,7 @@ impl History {
             (Some(name), 1) => name.clone(),
             (Some(name), count) => format!("{name} and {} more", count - 1),
         };
-        Some(format!(" ({which}: only {reach}, for lack of space)"))
+        Some(format!(" ({which}: only {reach}{})", self.undo.shortening.clause()))
     }
 
     /// A past minute in this machine's zone. The weekday stands for the date while that is unambiguous.

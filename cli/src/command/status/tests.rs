@@ -382,9 +382,7 @@ fn undo() {
     let mut on = off;
     (on.keep_ms, on.begins_ms, on.snapshots) = (30 * DAY_MS, 1_700_000_000_000 - 30 * DAY_MS, 2);
     (on.shortened_buckets, on.shortened_to_ms) = (1, 1_700_000_000_000 - DAY_MS / 4);
-    for part in
-        ["undo      back to 2023-10-1", "(1 bucket: only 6 h, for lack of space)", "snapshots 2; up to 0 B"]
-    {
+    for part in ["undo      back to 2023-10-1", "(1 bucket: only 6 h)", "snapshots 2; up to 0 B"] {
         assert!(text(Some(on)).contains(part), "{}", text(Some(on)));
     }
 }

@@ -20,6 +20,9 @@ fn by_rows_and_by_time() {
     cluster.run(&["put", "-r", "many", "lots/"]).ok();
     cluster.run(&["rm", "-r", "--yes", "lots/"]).ok();
     wait_for("/undo/records", 400);
+    wait_for("/undo/shortened_buckets", 1);
+    let status = cluster.run(&["status"]).ok().text();
+    assert!(status.contains("keep-rows)") && !status.contains("lack of space"), "{status}");
     cluster.run(&["undo", "few/a"]).ok();
 
     cluster.run(&["snapshot", "add", "brief", "--for", "2s"]).ok();

@@ -24,7 +24,7 @@ impl Catalogue {
         for row in self.rows_of_kind(bucket::KIND) {
             let (_, bucket) = bucket::decode(row?)?;
             reach.undo_buckets += u64::from(bucket.keep_ms() > 0);
-            if bucket.is_shortened && bucket.horizon_ms > now_ms.saturating_sub(head.keep_ms(&bucket)) {
+            if bucket.is_shortened() && bucket.horizon_ms > now_ms.saturating_sub(head.keep_ms(&bucket)) {
                 reach.shortened_buckets += 1;
                 reach.shortened_to_ms = reach.shortened_to_ms.max(bucket.horizon_ms);
             } else if bucket.keep_ms.is_none() {

@@ -69,8 +69,8 @@ pub(super) fn discard(draft: &mut Draft<'_>, name: &str, old: &Old) -> Result<()
 /// Notes that the states before the end of this record are incomplete.
 pub(super) fn move_horizon(bucket: &mut v1::BucketHistory, old: &Old) {
     if old.ending.index > bucket.horizon {
-        (bucket.horizon, bucket.horizon_ms, bucket.is_shortened) =
-            (old.ending.index, old.ending.unix_ms, false);
+        (bucket.horizon, bucket.horizon_ms) = (old.ending.index, old.ending.unix_ms);
+        bucket.set_shortening(v1::Shortening::None);
     }
 }
 

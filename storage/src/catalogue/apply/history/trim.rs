@@ -69,7 +69,12 @@ pub(super) fn undo(draft: &mut Draft<'_>, trim: &v1::TrimUndo) -> Result<Applied
         retain::discard(draft, &queued.name, &old)?;
         let bucket = draft.bucket_mut(&trim.bucket)?;
         retain::move_horizon(bucket, &old);
-        (bucket.trimmed, bucket.is_shortened) = (queued.ended, is_early);
+        bucket.trimmed = queued.ended;
+        bucket.set_shortening(match wanted.bytes {
+            _ if !is_early => v1::Shortening::None,
+            0 => v1::Shortening::KeepRows,
+            1.. => v1::Shortening::LackOfSpace,
+        });
         tally.add(&old, Settled::Dropped);
     }
     forget_bucket(draft, &trim.bucket)?;
