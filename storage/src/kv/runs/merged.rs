@@ -4,7 +4,8 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 
-use super::writer::block_key;
+use super::block;
+use super::run::Run;
 use crate::kv::backend::{Backend, BackendError, Row, after};
 use crate::kv::gaps::{Gaps, MIN_GAP_TOMBSTONES};
 use crate::kv::packed::Packed;
@@ -27,7 +28,7 @@ struct Cursor {
     blocks: VecDeque<Packed>,
     /// Offset of the first of these rows in the first block.
     at: u32,
-    /// Where the next block begins.
+    /// The first key after these blocks.
     from: Bytes,
     ahead: usize,
 }
@@ -41,11 +42,30 @@ impl<'a> MergedRuns<'a> {
     ) -> Result<Self, BackendError> {
         let begin = |run| {
             let blocks = VecDeque::new();
-            let mut cursor = Cursor { run, next: None, blocks, at: 0, from: block_key(run, from), ahead: 1 };
+            let mut cursor =
+                Cursor { run, next: None, blocks, at: 0, from: Bytes::copy_from_slice(from), ahead: 1 };
             cursor.advance(below, from)?;
             Ok(cursor)
         };
         Ok(MergedRuns { below, runs: runs.map(begin).collect::<Result<_, BackendError>>()? })
+    }
+
+    /// The same for a short scan, which often begins in the block in which the last one did.
+    pub(super) fn cached<'r>(
+        below: &'a dyn Backend,
+        runs: impl Iterator<Item = &'r Run>,
+        from: &[u8],
+    ) -> Result<Self, BackendError> {
+        let mut cursors = Vec::new();
+        for run in runs {
+            let Some(block) = run.block_at(below, from)? else { continue };
+            let (run, blocks) = (run.number, VecDeque::from([block.rows]));
+            let mut cursor =
+                Cursor { run, next: None, blocks, at: 0, from: after(&block.last_key), ahead: 1 };
+            cursor.advance(below, from)?;
+            cursors.push(cursor);
+        }
+        Ok(MergedRuns { below, runs: cursors })
     }
 
     /// Continues at the key `from`.
@@ -121,18 +141,12 @@ impl Cursor {
     }
 
     fn read_blocks(&mut self, below: &dyn Backend) -> Result<(), BackendError> {
-        let blocks = below.scan(&self.from, &block_key(self.run + 1, b""), self.ahead)?;
-        let is_last = blocks.len() < self.ahead;
-        for (block_key, block) in blocks {
-            self.from = after(&block_key);
-            self.blocks.push_back(read(block)?);
+        let blocks = block::read(below, self.run, &self.from, self.ahead)?;
+        self.ahead = if blocks.len() < self.ahead { 0 } else { (2 * self.ahead).min(READ_AHEAD_BLOCKS) };
+        if let Some(last) = blocks.last() {
+            self.from = after(&last.last_key);
         }
-        self.ahead = if is_last { 0 } else { (2 * self.ahead).min(READ_AHEAD_BLOCKS) };
+        self.blocks.extend(blocks.into_iter().map(|block| block.rows));
         Ok(())
     }
-}
-
-/// Reads a block.
-pub(super) fn read(block: Bytes) -> Result<Packed, BackendError> {
-    Packed::parse(block).ok_or_else(|| BackendError::Row("a block of rows is damaged".to_owned()))
 }

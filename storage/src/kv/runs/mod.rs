@@ -3,7 +3,8 @@
 //!
 //! # Layout
 //! - `run`: what is known of a run; `summary`: stores that
-//! - `writer`: writes a run in blocks, which are the rows of the store below; `merged`: reads several runs as one
+//! - `block`: a part of a run, which is one row of the store below; `cache`: the blocks that were searched last
+//! - `writer`: writes a run; `merged`: reads several runs as one
 //! - `filter`: tells in which runs a key may be; `plan`: which runs are merged; `merge`: does that
 //! - `frozen`: keeps runs for a reader that takes long
 //! - [`on_disk`]: the runs of a data folder
@@ -15,6 +16,8 @@
 //! - Blocks of a run are removed only when no reader uses the run any more.
 //! - A merge begins only if there is room for the new run beside the runs that it replaces.
 
+mod block;
+mod cache;
 mod filter;
 mod frozen;
 mod merge;
@@ -33,11 +36,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
 
 use bytes::{BufMut, Bytes, BytesMut};
 
+use self::block::block_key;
 use self::frozen::{FrozenRuns, Pins};
 use self::merge::{MERGE_SPACE_FACTOR, Merge, STEP_BYTES_RANGE, is_sparse};
 use self::merged::MergedRuns;
 use self::run::{PREFIX_BYTES, Run, key_hash};
-use self::writer::{Writer, block_key};
+use self::writer::Writer;
 use super::backend::{Backend, BackendError, Batch, FrozenRows, Row, prefix_end, sorted};
 use super::gaps::Gaps;
 use super::packed;
@@ -120,15 +124,6 @@ impl Runs {
         self.work.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the row of a run with this key, if it has one. The value is `None` if the key was removed.
-    fn find(&self, run: u32, key: &[u8]) -> Result<Option<Row>, BackendError> {
-        let blocks = self.below.scan(&block_key(run, key), &block_key(run + 1, b""), 1)?;
-        let Some((_, block)) = blocks.into_iter().next() else { return Ok(None) };
-        let block = merged::read(block)?;
-        let found = block.find(0, key).filter(|(at, _)| block.key(*at) == key);
-        Ok(found.map(|(at, _)| block.row(at)))
-    }
-
     /// Adds a row to a new run, unless it removes a key that no `older` run has.
     fn add(&self, row: Row, older: &[Run], to: &mut Writer) -> Result<(), BackendError> {
         self.progress.fetch_add(1, Ordering::Relaxed);
@@ -191,7 +186,7 @@ impl Backend for Runs {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, BackendError> {
         let hash = key_hash(key);
         for run in self.runs().iter().rev().filter(|run| run.filter.may_have(hash)) {
-            if let Some((_, value)) = self.find(run.number, key)? {
+            if let Some((_, value)) = run.find(&*self.below, key)? {
                 // Copied, because the value would keep its block in memory.
                 return Ok(value.map(|value| Bytes::copy_from_slice(&value)));
             }
@@ -229,7 +224,7 @@ impl Backend for Runs {
         let prefix = prefix.map(|prefix| key_hash(&prefix[..]));
         let runs = self.runs();
         let runs = runs.iter().filter(|run| prefix.is_none_or(|hash| run.filter.may_have(hash)));
-        let mut merged = MergedRuns::new(&*self.below, runs.map(|run| run.number), from)?;
+        let mut merged = MergedRuns::cached(&*self.below, runs, from)?;
         while rows.len() < limit
             && let Some((key, value)) = merged.next_value(&self.gaps, to)?
         {

@@ -6,6 +6,8 @@ use std::thread::{self, ScopedJoinHandle};
 use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::block::Block;
+use super::cache::BlockCache;
 use super::filter::Filter;
 use super::merged::MergedRuns;
 use super::plan::Census;
@@ -27,12 +29,14 @@ pub(super) struct Run {
     pub(super) bytes: u64,
     /// The hashes of all keys, and of the prefixes of keys longer than [`PREFIX_BYTES`].
     pub(super) filter: Filter,
+    pub(super) cache: BlockCache,
 }
 
 impl Run {
     /// Begins a run with at most `rows` rows.
     pub(super) fn new(number: u32, rows: usize) -> Self {
-        Run { number, rows: 0, census: Census::default(), bytes: 0, filter: Filter::new(rows) }
+        let (census, cache) = (Census::default(), BlockCache::default());
+        Run { number, rows: 0, census, bytes: 0, filter: Filter::new(rows), cache }
     }
 
     /// Opens the runs with these numbers and row counts, the large ones side by side. There are few of those.
@@ -71,6 +75,17 @@ impl Run {
         } else {
             Err(BackendError::Row(format!("run {number} has {} of its {rows} rows", run.rows)))
         }
+    }
+
+    /// Returns the block in which the row with this key, or else the next one, would be.
+    pub(super) fn block_at(&self, below: &dyn Backend, key: &[u8]) -> Result<Option<Block>, BackendError> {
+        self.cache.seek(below, self.number, key)
+    }
+
+    /// Returns the row with this key, if the run has one. The value is `None` if the key was removed.
+    pub(super) fn find(&self, below: &dyn Backend, key: &[u8]) -> Result<Option<Row>, BackendError> {
+        let Some(Block { rows, .. }) = self.block_at(below, key)? else { return Ok(None) };
+        Ok(rows.find(0, key).filter(|(at, _)| rows.key(*at) == key).map(|(at, _)| rows.row(at)))
     }
 
     /// Notes that the run has this row.

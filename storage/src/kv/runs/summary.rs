@@ -7,10 +7,11 @@ use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::RUN_LIST_NUMBER;
+use super::block::block_key;
+use super::cache::BlockCache;
 use super::filter::Filter;
 use super::plan::Census;
 use super::run::Run;
-use super::writer::block_key;
 use crate::kv::backend::{Backend, BackendError, after};
 
 /// Smaller runs are read in a few milliseconds.
@@ -71,7 +72,7 @@ pub(super) fn read(below: &dyn Backend, number: u32, rows: u64) -> Result<Option
     })?;
     match (Census::from_words(counts), Filter::from_words(&words)) {
         (Some(census), Some(filter)) if checksum.0 == written => {
-            Ok(Some(Run { number, rows, census, bytes, filter }))
+            Ok(Some(Run { number, rows, census, bytes, filter, cache: BlockCache::default() }))
         }
         _ => Err(damaged()),
     }

@@ -184,6 +184,24 @@ fn gaps() {
     assert_eq!([second(), second()], [key(5000), key(5000)]);
 }
 
+/// Look-ups and short scans in the order of keys read each block once, also if two kinds of rows take turns.
+#[test]
+fn successive_keys_share_a_block() {
+    let below = Arc::<Memory>::default();
+    let runs = open(below.clone());
+    let [files, old] = [b'f', b'w'].map(|kind| numbered(kind, 0..3000, Some("value")));
+    runs.write([&files[..], &old].concat()).unwrap();
+    let look_up = |at: usize| {
+        let (key, value) = &old[at];
+        assert_eq!(runs.get(&files[at].0).unwrap(), files[at].1);
+        assert_eq!(runs.scan(key, b"x", 1).unwrap(), [(key.clone(), value.clone().unwrap())]);
+    };
+    look_up(0);
+    below.write(all(&*below).into_iter().map(|(at, _)| (at, None)).collect()).unwrap();
+    (0..50).for_each(look_up);
+    assert_eq!(runs.get(&files[2000].0).unwrap(), None, "other blocks come from the store");
+}
+
 /// While long ranges are removed and short ones written, no scan jumps over a value.
 #[test]
 fn gaps_hide_nothing() {

@@ -1,7 +1,6 @@
 //! Writes the rows of a new run in blocks.
 
-use bytes::Bytes;
-
+use super::block::block_key;
 use super::run::Run;
 use super::summary::{self, Checksum};
 use crate::kv::backend::{Backend, BackendError, Batch, Row};
@@ -78,9 +77,4 @@ impl Writer {
 /// Returns the approximate number of blocks that these bytes fill.
 pub(super) fn blocks(bytes: usize) -> usize {
     bytes / BLOCK_BYTES
-}
-
-/// Returns the key under which the store keeps the block that ends with the row `last` of a run.
-pub(super) fn block_key(run: u32, last: &[u8]) -> Bytes {
-    [&run.to_be_bytes(), last].concat().into()
 }
