@@ -1,6 +1,8 @@
 //! An ordered map with atomic batches, which stores the catalogue and the chunk index: sled on disk
 //! ([`super::sled_backend`]) or a `BTreeMap` in memory ([`super::memory`]).
 
+use std::ops::Range;
+
 use bytes::Bytes;
 
 /// Why the catalogue's store failed. This is final: the node stops, and rebuilds the store if necessary.
@@ -56,7 +58,14 @@ pub trait Backend: Send + Sync {
     /// Leaves the files as they are from the next flush on, unless rows are written.
     fn stop_tidying(&self) {}
     /// Does a part of the work that makes its files fit rows of this size, with so much free space. Returns whether there was any.
-    fn shrink(&self, _row_bytes: u64, _free_bytes: u64) -> Result<bool, BackendError> {
+    ///
+    /// Rows in the sorted `obsolete` ranges may vanish. The caller has to name a range in every call until it has removed its rows.
+    fn shrink(
+        &self,
+        _row_bytes: u64,
+        _free_bytes: u64,
+        _obsolete: &[Range<Bytes>],
+    ) -> Result<bool, BackendError> {
         Ok(false)
     }
     /// Returns an upper bound for the size of all rows, if one is known.

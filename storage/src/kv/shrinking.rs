@@ -1,6 +1,7 @@
 //! sled, rewritten into a new folder once its file is mostly empty (ADR 78). sled reuses space, but gives back only the end of its file.
 //!
 //! The rows are copied and compared a part at a time, and writes go to both trees meanwhile. Then the copy takes the name of the folder.
+//! Obsolete rows are left behind, which is much quicker than removing them.
 //!
 //! # Invariants
 //! - After a kill, the next start finds one complete tree, and removes the other.
@@ -8,6 +9,7 @@
 
 use std::fs;
 use std::io::{self, ErrorKind};
+use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError, RwLock};
@@ -17,6 +19,8 @@ use bytes::Bytes;
 use super::backend::{Backend, BackendError, Batch, after};
 use super::sled_backend::SledBackend;
 
+/// Lies after all keys.
+const END_KEY: Bytes = Bytes::from_static(b"\xff");
 const SLED_FILE: &str = "db";
 const COPY_EXTENSION: &str = "new";
 /// The extension of the folder whose place the copy takes.
@@ -96,7 +100,11 @@ impl ShrinkingSled {
     }
 
     /// Copies or compares some rows. Returns `None` once the copy is complete and closed.
-    fn step(&self, begun: Option<NewTree>) -> Result<Option<NewTree>, BackendError> {
+    fn step(
+        &self,
+        begun: Option<NewTree>,
+        obsolete: &[Range<Bytes>],
+    ) -> Result<Option<NewTree>, BackendError> {
         let dir = self.dir.with_extension(COPY_EXTENSION);
         let Some(mut copy) = begun else {
             remove(&dir).map_err(at(&dir))?;
@@ -107,8 +115,12 @@ impl ShrinkingSled {
                 steps: 0,
             }));
         };
-        let rows = self.scan(&copy.from, b"\xff", STEP_ROWS)?;
-        let next = rows.get(STEP_ROWS - 1).map(|(key, _)| after(key));
+        let Range { start, end } = next_needed(copy.from.clone(), obsolete);
+        let rows = self.scan(&start, &end, STEP_ROWS)?;
+        let next = rows
+            .get(STEP_ROWS - 1)
+            .map(|(key, _)| after(key))
+            .or_else(|| (end != END_KEY).then(|| end.clone()));
         if copy.pass == Pass::Copying {
             copy.tree.write(rows.into_iter().map(|(key, value)| (key, Some(value))).collect())?;
             copy.steps += 1;
@@ -116,7 +128,7 @@ impl ShrinkingSled {
                 drop(copy.tree);
                 copy.tree = SledBackend::open(&dir)?;
             }
-        } else if copy.tree.scan(&copy.from, b"\xff", STEP_ROWS)? != rows {
+        } else if copy.tree.scan(&start, &end, STEP_ROWS)? != rows {
             return Err(BackendError::Row("the copy differs".to_owned()));
         }
         Ok(match (next, copy.pass) {
@@ -178,7 +190,12 @@ impl Backend for ShrinkingSled {
         self.with_tree(|tree| tree.scan(from, to, limit))
     }
 
-    fn shrink(&self, row_bytes: u64, free_bytes: u64) -> Result<bool, BackendError> {
+    fn shrink(
+        &self,
+        row_bytes: u64,
+        free_bytes: u64,
+        obsolete: &[Range<Bytes>],
+    ) -> Result<bool, BackendError> {
         let mut rewrite = self.rewrite();
         match self.cut_replaced() {
             Ok(false) => {}
@@ -198,7 +215,7 @@ impl Backend for ShrinkingSled {
             self.give_up(&mut rewrite, &"the disk is filling up");
             return Ok(false);
         }
-        match without_panic(|| self.step(rewrite.copy.take())) {
+        match without_panic(|| self.step(rewrite.copy.take(), obsolete)) {
             Ok(Some(copy)) => {
                 rewrite.copy = Some(copy);
                 return Ok(true);
@@ -213,6 +230,17 @@ impl Backend for ShrinkingSled {
     fn flush(&self) -> Result<(), BackendError> {
         self.with_tree(SledBackend::flush)
     }
+}
+
+/// Returns the first stretch of keys from `start` on that lies in none of the sorted ranges.
+fn next_needed(mut start: Bytes, obsolete: &[Range<Bytes>]) -> Range<Bytes> {
+    for range in obsolete {
+        if start < range.start {
+            return start..range.start.clone();
+        }
+        start = start.max(range.end.clone());
+    }
+    start..END_KEY
 }
 
 /// sled panics if its last sync fails.
@@ -236,8 +264,11 @@ pub(super) fn remove(path: &Path) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use super::*;
     use crate::kv::memory::Memory;
+    use crate::kv::runs::Runs;
 
     /// Rows are written and removed on both sides of the copy's position. A first attempt is cut short between the two renames.
     #[test]
@@ -251,16 +282,19 @@ mod tests {
         };
         let store = ShrinkingSled::open(&dir).unwrap();
         (0..600).for_each(|key| write(&store, key, Some(60_000)));
-        assert!(!store.shrink(600 * 60_000, u64::MAX).unwrap() && !store.shrink(0, SLACK_BYTES).unwrap());
-        assert!(store.shrink(0, u64::MAX).unwrap());
+        assert!(
+            !store.shrink(600 * 60_000, u64::MAX, &[]).unwrap()
+                && !store.shrink(0, SLACK_BYTES, &[]).unwrap()
+        );
+        assert!(store.shrink(0, u64::MAX, &[]).unwrap());
         drop(store);
         fs::rename(&dir, dir.with_extension(REPLACED_EXTENSION)).unwrap();
 
         let store = ShrinkingSled::open(&dir).unwrap();
         (0..64).for_each(|key| write(&store, key, Some(1)));
-        assert!(store.shrink(0, u64::MAX).unwrap());
+        assert!(store.shrink(0, u64::MAX, &[]).unwrap());
         (64..600).for_each(|key| write(&store, key, Some(1)));
-        for step in (0..100).take_while(|_| store.shrink(0, u64::MAX).unwrap()) {
+        for step in (0..100).take_while(|_| store.shrink(0, u64::MAX, &[]).unwrap()) {
             for (key, bytes) in
                 [(step, None), (20 + step, Some(2)), (599 - step, None), (700 + step, Some(3))]
             {
@@ -271,5 +305,46 @@ mod tests {
         drop(store);
         let all = |store: &dyn Backend| store.scan(b"", b"\xff", usize::MAX).unwrap();
         assert!(all(&ShrinkingSled::open(&dir).unwrap()) == all(&model));
+    }
+
+    /// The copy does not wait for the removal of obsolete runs. Runs that are written and merged during it come through whole.
+    #[test]
+    fn rewritten_without_obsolete_runs() {
+        let (folder, model) = (tempfile::tempdir().unwrap(), Memory::default());
+        let dir = folder.path().join("rows");
+        let sled = Arc::new(ShrinkingSled::open(&dir).unwrap());
+        let unlisted = |run: u8, block: u8| Bytes::from(vec![0, 0, 0, run, block]);
+        let blocks = |run| (0..200).map(move |block| (unlisted(run, block), Some(vec![7; 60_000].into())));
+        [1, 2, 3, 5].into_iter().for_each(|run| sled.write(blocks(run).collect()).unwrap());
+        let runs = Runs::open(sled.clone()).unwrap();
+        let write = |keys: Range<u16>| {
+            let row = |key: u16| (Bytes::copy_from_slice(&key.to_be_bytes()), Some(vec![7; 100].into()));
+            model.write(keys.clone().map(row).collect()).unwrap();
+            runs.write(keys.map(row).collect()).unwrap();
+        };
+        assert!(runs.tidy().unwrap() && dir.with_extension(COPY_EXTENSION).exists());
+        assert!(sled.get(&unlisted(5, 0)).unwrap().is_some(), "nothing is removed first");
+        for step in 0..20 {
+            write(step * 500..step * 500 + 900);
+            runs.tidy().unwrap();
+        }
+        assert!((0..100).any(|_| !runs.tidy().unwrap()) && sled.bloat(0) < BLOAT_FACTOR);
+        drop((runs, sled));
+        let runs = Runs::open(Arc::new(ShrinkingSled::open(&dir).unwrap())).unwrap();
+        let all = |store: &dyn Backend| store.scan(b"", &END_KEY, usize::MAX).unwrap();
+        assert!(all(&runs) == all(&model));
+    }
+
+    /// Exactly the rows outside of the ranges remain, whether a range touches the next one or lies between two steps.
+    #[test]
+    fn only_obsolete_rows_vanish() {
+        let folder = tempfile::tempdir().unwrap();
+        let store = ShrinkingSled::open(&folder.path().join("rows")).unwrap();
+        let key = |number: u16| Bytes::copy_from_slice(&number.to_be_bytes());
+        store.write((0..800).map(|number| (key(number), Some(vec![7; 60_000].into()))).collect()).unwrap();
+        let obsolete = [0..10, 74..300, 300..500, 501..790].map(|range| key(range.start)..key(range.end));
+        assert!((0..100).any(|_| !store.shrink(0, u64::MAX, &obsolete).unwrap()));
+        let left = store.scan(b"", &END_KEY, usize::MAX).unwrap().into_iter().map(|(key, _)| key);
+        assert!(left.eq((10..74).chain([500]).chain(790..800).map(key)));
     }
 }

@@ -157,6 +157,17 @@ impl Runs {
         Ok(())
     }
 
+    /// Lets the store below do a step towards smaller files, without the blocks of the `former` runs. Waits for their readers.
+    fn shrink_below(&self, former: &[u32], free_bytes: u64) -> Result<bool, BackendError> {
+        if former.iter().any(|run| self.pins.has(*run)) {
+            return Ok(false);
+        }
+        let mut obsolete: Vec<_> =
+            former.iter().map(|run| block_key(*run, b"")..block_key(run + 1, b"")).collect();
+        obsolete.sort_by(|one, other| one.start.cmp(&other.start));
+        self.below.shrink(self.row_bytes().unwrap_or_default(), free_bytes, &obsolete)
+    }
+
     /// Removes about `blocks` blocks of obsolete runs.
     fn remove(&self, work: &mut PendingWork, blocks: usize) -> Result<(), BackendError> {
         let mut removed = 0;
@@ -244,10 +255,10 @@ impl Backend for Runs {
         if is_sparse(&self.runs()) && free / MERGE_SPACE_FACTOR >= step {
             self.merge(&mut work)?;
             self.remove(&mut work, MIN_REMOVED_BLOCKS)?;
-        } else if !work.former.is_empty() && free / MERGE_SPACE_FACTOR >= STEP_BYTES_RANGE.1 {
-            self.remove(&mut work, MIN_REMOVED_BLOCKS)?;
-        } else if work.former.is_empty() && self.below.shrink(self.row_bytes().unwrap_or_default(), free)? {
+        } else if self.shrink_below(&work.former, free)? {
             self.progress.fetch_add(1, Ordering::Relaxed);
+        } else if free / MERGE_SPACE_FACTOR >= STEP_BYTES_RANGE.1 {
+            self.remove(&mut work, MIN_REMOVED_BLOCKS)?;
         }
         Ok(self.progress.load(Ordering::Relaxed) > before)
     }
