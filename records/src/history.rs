@@ -25,7 +25,7 @@ pub const MAX_TEMPORARY_SNAPSHOTS: usize = 256;
 pub const MAX_TEMPORARY_SNAPSHOTS_PER_KEY: usize = 32;
 /// How long a temporary snapshot lasts unless it is renewed.
 pub const TEMPORARY_SNAPSHOT_MS: u64 = 10 * MINUTE_MS;
-/// Number of old records that one command releases, unless it asks for more. Reads wait meanwhile.
+/// Number of old records that one command releases, unless very many are to go. Reads wait meanwhile.
 pub const SHORT_TRIM_RECORDS: u64 = 128;
 /// Longest name of a snapshot.
 pub const SNAPSHOT_NAME_BYTES: usize = 128;

@@ -23,9 +23,8 @@ const REVIEW_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_DELAY: Duration = Duration::from_secs(10);
 /// How long readers may delay the cutting of an extent. A slower one has to ask for its chunk again.
 const READER_PATIENCE: Duration = Duration::from_secs(5);
-/// Number of deferred chunks in one step, whose pages have to fit in the cache, and the pause after it.
+/// Number of deferred chunks in one step, whose pages have to fit in the cache.
 const TAG_STEP_CHUNKS: usize = 64;
-const TAG_STEP_PAUSE: Duration = Duration::from_millis(1);
 /// After a round through the deferred chunks, more are gathered for this many times as long as it took. The more there are, the more of
 /// them share a page of the store.
 const GATHER_FACTOR: u32 = 2;
@@ -73,7 +72,7 @@ async fn tag_deferred(world: &World, chunks: &Arc<Chunks>) {
                     break RETRY_DELAY;
                 }
             }
-            sleep(TAG_STEP_PAUSE).await;
+            tokio::task::yield_now().await;
         };
         sleep(pause).await;
     }

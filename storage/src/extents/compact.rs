@@ -149,8 +149,10 @@ impl Chunks {
 
     /// Returns the records that the index points to, in the order of their offsets. They should have `live` bytes.
     pub(super) fn live_records(&self, number: u64, live: u64) -> Result<Records, ChunkError> {
-        let mut records = Records::new();
-        for (hash, at) in self.records_of(number)? {
+        let (mut records, mut all) = (Records::new(), self.records_of(number)?);
+        // In this order, successive rows share a page of the index.
+        all.sort_unstable_by_key(|(hash, _)| *hash);
+        for (hash, at) in all {
             if self.locate(&hash)? == Some(at) {
                 records.push((hash, at));
             }

@@ -13,6 +13,14 @@ use crate::catalogue::rows::old::{self, Old};
 use crate::catalogue::rows::{bucket, snapshot};
 use crate::kv::backend::BackendError;
 
+/// A retainer's records are released in short steps, unless that takes more than so many. Each step waits for the disks.
+const MAX_SHORT_TRIMS: u64 = 128;
+
+/// Returns how many records one command releases when it is asked for these.
+fn step_records(wanted: u64) -> usize {
+    wanted.clamp(SHORT_TRIM_RECORDS, RECORDS_PER_COMMAND as u64) as usize
+}
+
 /// The work that one command has done.
 pub(super) struct Tally {
     max_records: usize,
@@ -52,12 +60,14 @@ impl Tally {
 
 pub(super) fn undo(draft: &mut Draft<'_>, trim: &v1::TrimUndo) -> Result<Applied, BackendError> {
     let wanted = trim.at_least.unwrap_or_default();
-    let mut tally = Tally::new(match wanted.bytes {
-        0 => wanted.records.clamp(SHORT_TRIM_RECORDS, RECORDS_PER_COMMAND as u64) as usize,
+    let v1::BucketHistory { trimmed, retained, .. } = draft.bucket(&trim.bucket)?;
+    let held = retained.and_then(|all| all.undo).unwrap_or_default();
+    let mut tally = Tally::new(match (wanted.bytes, wanted.records) {
+        (0, 0) => step_records(held.records / MAX_SHORT_TRIMS),
+        (0, records) => step_records(records),
         // Writes are waiting for the room.
-        1.. => RECORDS_PER_COMMAND,
+        (1.., _) => RECORDS_PER_COMMAND,
     });
-    let trimmed = draft.bucket(&trim.bucket)?.trimmed;
     for queued in old::queued(&draft.txn, &old::undo_queue(&trim.bucket), trimmed, tally.max_records)? {
         let is_early = queued.ended > trim.upto;
         if tally.is_full()
@@ -94,10 +104,10 @@ fn forget_bucket(draft: &mut Draft<'_>, name: &str) -> Result<(), BackendError> 
 }
 
 pub(super) fn snapshot(draft: &mut Draft<'_>, number: u64) -> Result<Applied, BackendError> {
-    let mut tally = Tally::new(SHORT_TRIM_RECORDS as usize);
     let Some(mut row) = snapshot::find(&draft.txn, number)?.filter(|row| row.is_removed) else {
-        return Ok(tally.finish(None));
+        return Ok(Tally::new(RECORDS_PER_COMMAND).finish(None));
     };
+    let mut tally = Tally::new(step_records(row.retained.unwrap_or_default().records / MAX_SHORT_TRIMS));
     for queued in old::queued(&draft.txn, &old::snapshot_queue(number), row.trimmed, tally.max_records)? {
         if tally.is_full() {
             break;

@@ -134,6 +134,27 @@ fn steps_of_trims() {
     }
 }
 
+/// Very many records of undo or of a snapshot go in longer steps, because each step waits for the disks.
+#[test]
+fn steps_of_many_records() {
+    const RECORDS: u64 = 128 * 130;
+    let removal = v1::RemoveSnapshot { number: 1, name: "s".into(), folder: String::new() };
+    let trim = v1::TrimUndo { bucket: "try".into(), upto: u64::MAX, at_least: None };
+    for first_step in [Change::TrimUndo(trim), Change::RemoveSnapshot(removal)] {
+        let mut store = Store::new();
+        let has_snapshot = matches!(first_step, Change::RemoveSnapshot(_));
+        let names = || (0..RECORDS).map(|number| format!("try/{number}"));
+        store.batch(names().map(|name| own(Kind::Put(put(&name, b"")))).collect());
+        if has_snapshot {
+            store.change(snapshot("s", ""));
+        }
+        store.batch(names().map(|name| own(remove(&name))).collect());
+        store.change(first_step);
+        let v1::Retained { undo, snapshots, .. } = store.catalogue.retained();
+        assert_eq!(if has_snapshot { snapshots } else { undo }.unwrap().records, RECORDS - 130);
+    }
+}
+
 /// A rename leaves the index of chunks alone, even for a small file. The chunk stays until both names are gone.
 #[test]
 fn a_renamed_file_shares_its_references() {
