@@ -26,7 +26,7 @@ use gossamer_proto::channel::ConnectError;
 use gossamer_proto::v1::StateRequest;
 use openraft::raft::TransferLeaderRequest;
 use tokio::sync::{Notify, watch};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::types::{Raft, Vote};
 use super::view::{self, View};
@@ -37,8 +37,8 @@ use crate::net::peers::Peers;
 const ELECTION_STAGGER: Duration = Duration::from_millis(30);
 /// Pause before a voter asks for votes again. If the first election is still going on, another one would only delay it.
 const ELECTION_RETRY_PAUSE: Duration = Duration::from_millis(60);
-/// Number of times that a voter asks for votes. After that, openraft's own timeout has expired.
-const ELECTION_ATTEMPTS: u32 = 4;
+/// For how long a voter asks for votes. After that, openraft's own timeout has expired.
+const ELECTION_TIME: Duration = Duration::from_millis(240);
 /// Pause before a voter connects to the leader's port again: a process that ends may accept connections for some milliseconds after it has
 /// closed others.
 const PROBE_PAUSE: Duration = Duration::from_millis(10);
@@ -175,17 +175,23 @@ impl Voter {
         if self.raft.handle_transfer_leader(TransferLeaderRequest::new(vote, leader, None)).await.is_err() {
             return;
         }
-        // A candidate that this voter has refused is unlikely to win: its log is shorter, or it found out first that the leader is dead. So
-        // this voter need not wait for it any longer.
-        let _ =
-            timeout(ELECTION_STAGGER * turn(&now.voters, leader, now.id), self.signals.0.refused.notified())
-                .await;
-        for _ in 0..ELECTION_ATTEMPTS {
-            if view::current(&self.raft).term != now.term || self.raft.trigger().elect(true).await.is_err() {
-                return;
-            }
-            sleep(ELECTION_RETRY_PAUSE).await;
-        }
+        let ask = || async {
+            view::current(&self.raft).term == now.term && self.raft.trigger().elect(true).await.is_ok()
+        };
+        campaign(&self.signals, turn(&now.voters, leader, now.id), ask).await;
+    }
+}
+
+/// Asks for votes from this voter's turn on, until `ask` returns false or the time is up.
+///
+/// A candidate that this voter has refused is unlikely to win: its log is shorter, or it found out first that the leader is dead. And it
+/// would grant its vote by now, even if it has refused this voter before. So a refusal ends each pause.
+async fn campaign<F: Future<Output = bool>>(signals: &LeaderSignals, turn: u32, ask: impl Fn() -> F) {
+    let pause = |time: Duration| timeout(time, signals.0.refused.notified());
+    let _ = pause(ELECTION_STAGGER * turn).await;
+    let began = Instant::now();
+    while began.elapsed() < ELECTION_TIME && ask().await {
+        let _ = pause(ELECTION_RETRY_PAUSE).await;
     }
 }
 
@@ -216,6 +222,8 @@ fn turn(voters: &[u64], leader: u64, own: u64) -> u32 {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Mutex;
+
     use gossamer_proto::channel::Channels;
     use gossamer_proto::trust::Trust;
     use gossamer_world::World;
@@ -232,6 +240,25 @@ mod tests {
         assert_eq!(turns(5), [2, 0, 0, 1]);
         assert_eq!(turns(2)[1..], [0, 1, 2]);
         assert_eq!(turns(14)[..3], [0, 1, 2]);
+    }
+
+    /// The first voter has the longer log, but asks while the second still trusts the leader. It asks again as soon as the second one has
+    /// asked in vain. Without a refusal, attempts keep their distance.
+    #[tokio::test(start_paused = true)]
+    async fn a_refusal_ends_the_pause() {
+        let attempts_ms = async |turn: u32, refusal_ms: u64| {
+            let (signals, began, asked) = (LeaderSignals::default(), Instant::now(), Mutex::new(Vec::new()));
+            let ask = || async {
+                asked.lock().unwrap().push(began.elapsed().as_millis());
+                true
+            };
+            let refuse = sleep(Duration::from_millis(refusal_ms)).map(|()| signals.note_refusal());
+            tokio::join!(campaign(&signals, turn, ask), refuse);
+            asked.into_inner().unwrap()
+        };
+        assert_eq!(attempts_ms(0, 5).await, [0, 5, 65, 125, 185]);
+        assert_eq!(attempts_ms(1, 5).await, [5, 65, 125, 185]);
+        assert_eq!(attempts_ms(1, 1000).await, [30, 90, 150, 210]);
     }
 
     /// The end of a stream with entries is noticed, even if no task waits for it at that moment. So is a connection that breaks during a

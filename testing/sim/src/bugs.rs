@@ -43,9 +43,9 @@ fn symptom(bug: KnownBug) -> &'static str {
 fn last_found_by(bug: KnownBug) -> u64 {
     match bug {
         KnownBug::AcknowledgedBeforeSync => 0,
-        KnownBug::BarrierBeforeClaim => 32,
+        KnownBug::BarrierBeforeClaim => 19,
         KnownBug::SealedUnderAnotherMembership => 0,
-        KnownBug::CollectedUnderUncommitted => 32,
+        KnownBug::CollectedUnderUncommitted => 25,
         KnownBug::IdUsedTwice => 0,
         KnownBug::LateResultAccepted => 7,
         KnownBug::LeadsWithoutDisk => 0,
