@@ -4,7 +4,7 @@
 //! - [`tasks`]: dispatches each task; `put_many`: several puts in one task; `admit`, `configure`: admit nodes, change settings
 //! - [`membership`]: decides which nodes vote, and removes nodes
 //! - [`placement`]: decides which nodes store the content of large files
-//! - [`upkeep`]: proposes the entries that let old operations be forgotten and chunks be freed
+//! - [`upkeep`]: proposes the entries that let old operations be forgotten and chunks be freed; `idle_collects`: when it stops
 //! - `level`: raises the level of the cluster; `token`: replaces the token; `keys`: changes and ends keys of people and programs
 //! - `address`: names the address owner; `authorities`: makes and replaces certificate authorities
 //! - `history`: undo, snapshots and S3 versions; `clock`: finds the time on which most voters agree
@@ -21,6 +21,7 @@ mod backup;
 mod clock;
 mod configure;
 mod history;
+mod idle_collects;
 mod keys;
 mod level;
 mod links;

@@ -9,6 +9,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::Lead;
+use super::idle_collects::{Activity, COLLECTS_AFTER_CHANGE, IdleCollects};
 use crate::raft::ProposeError;
 use crate::storage::catalogue::Applied;
 
@@ -20,8 +21,6 @@ const CHECK_INTERVAL_RANGE: (Duration, Duration) = (Duration::from_millis(500), 
 const LOW_SPACE_COLLECT_INTERVAL: Duration = Duration::from_secs(10);
 /// Half of the bytes that a client pins again in a second. Hurried Collects leave it the time to pin all chunks of its upload.
 const PINNED_BYTES_PER_SECOND: u64 = 2 << 30;
-/// The second Collect after a chunk's last protection frees it, so this many Collects after the last change free all unreferenced chunks.
-const COLLECTS_AFTER_CHANGE: u32 = 3;
 /// So many records or remembered operations take enough of the catalogue to be cleared away soon.
 const MANY_ROWS: u64 = 20_000;
 /// Interval between Collects after half of the records have gone.
@@ -59,9 +58,7 @@ struct Upkeep {
     collected: Instant,
     /// When the other voters were last asked whether they need a Collect.
     surveyed: Instant,
-    /// Applied index right after the last Collect. If it is still the same, nothing has changed since.
-    collected_at: Option<u64>,
-    idle_collects: u32,
+    idle_collects: IdleCollects,
     /// Number of operations in the generation that the last Expire closed.
     closed_operations: u64,
     /// The most records since the last mass deletion.
@@ -79,8 +76,7 @@ impl Upkeep {
             expired: now,
             collected: now,
             surveyed: now,
-            collected_at: None,
-            idle_collects: 0,
+            idle_collects: IdleCollects::default(),
             closed_operations: 0,
             peak_records: 0,
             early_collects: 0,
@@ -113,13 +109,17 @@ impl Upkeep {
         let is_urgent = self.is_collect_urgent(lead).await;
         if is_urgent || self.collected.elapsed() >= lead.config.collect_every {
             (self.collected, self.early_collects) = (Instant::now(), self.early_collects.saturating_sub(1));
-            let changed = lead.catalogue.applied().at.map(|at| at.index) != self.collected_at;
-            // Regular Collects follow urgent ones, for nodes that were slower to tag their chunks.
-            self.idle_collects = if changed || is_urgent { 0 } else { self.idle_collects + 1 };
-            if self.idle_collects < COLLECTS_AFTER_CHANGE {
+            if is_urgent {
+                // Regular Collects follow urgent ones, for nodes that were slower to tag their chunks.
+                self.idle_collects = IdleCollects::default();
+            }
+            let applied_index = lead.catalogue.applied().at.map_or(0, |at| at.index);
+            if self
+                .idle_collects
+                .admit(Activity { applied_index, released_bytes: lead.chunks.released_bytes() })
+            {
                 let number = lead.catalogue.collect_number() + 1;
                 propose(lead, command::Kind::Collect(v1::Collect { number }), term).await?;
-                self.collected_at = lead.catalogue.applied().at.map(|at| at.index);
             }
         }
         Ok(())
