@@ -172,6 +172,8 @@ impl Chunks {
         // A chunk's old record may be given up only when the new record is durable.
         let disks: BTreeMap<_, _> = copies.iter().map(|copy| (copy.disk.slot, &copy.disk)).collect();
         let mut moved = disks.values().try_for_each(|disk| disk.sync());
+        // In this order, successive rows share a page of the index.
+        copies.sort_unstable_by_key(|copy| (copy.disk.slot, copy.hash));
         for (step, part) in copies.chunks(STEP_CHUNKS).enumerate() {
             if step > 0 {
                 yield_lock();
@@ -191,7 +193,10 @@ impl Chunks {
         copies: &mut Vec<Copied>,
     ) -> Result<(), ChunkError> {
         for (hash, from) in records {
-            let data = match self.get_checked(&hash) {
+            self.check()?;
+            // Asking the index where it is would read a random page for each chunk.
+            let whole = self.read_record(&hash, &from).ok().flatten().filter(|data| Hash::of(data) == hash);
+            let data = match whole.map_or_else(|| self.get_checked(&hash), |data| Ok(Some(data))) {
                 Ok(Some(data)) => data,
                 // The chunk was freed, or it was damaged and has been dropped.
                 Ok(None) | Err(ChunkError::Corrupt(_)) => continue,
