@@ -3,7 +3,7 @@
 //!
 //! Each row is `u32 length of the key | u32 length of the value, or REMOVED_LENGTH | key | value`, with little-endian numbers.
 
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::{BufMut, Bytes};
 
 use super::backend::Row;
 
@@ -11,6 +11,9 @@ use super::backend::Row;
 const REMOVED_LENGTH: u32 = u32::MAX;
 /// Number of bytes before the key.
 const HEADER_BYTES: usize = 8;
+
+/// A [`Row`] that is borrowed, which saves the counting of references.
+pub(super) type RowRef<'a> = (&'a [u8], Option<&'a [u8]>);
 
 /// Rows that are addressed by their offsets.
 #[derive(Clone)]
@@ -22,18 +25,12 @@ pub(super) struct Packed {
 impl Packed {
     /// Copies the rows.
     pub(super) fn new(rows: &[Row]) -> Self {
-        let mut bytes = BytesMut::with_capacity(rows.iter().map(length).sum());
-        for (key, value) in rows {
-            // A batch has at most some MiB.
-            bytes.put_u32_le(key.len() as u32);
-            bytes.put_u32_le(value.as_ref().map_or(REMOVED_LENGTH, |value| value.len() as u32));
-            bytes.put_slice(key);
-            bytes.put_slice(value.as_deref().unwrap_or_default());
-        }
-        Packed { bytes: bytes.freeze(), rows: rows.len() }
+        let mut bytes = Vec::with_capacity(rows.iter().map(length).sum());
+        rows.iter().for_each(|row| append(&mut bytes, borrowed(row)));
+        Packed { bytes: bytes.into(), rows: rows.len() }
     }
 
-    /// Reads what [`Packed::into_bytes`] returned. `None` if it is damaged.
+    /// Reads what [`append`] wrote. `None` if it is damaged.
     pub(super) fn parse(bytes: Bytes) -> Option<Self> {
         let (mut rows, mut next) = (0, 0);
         while next < bytes.len() {
@@ -43,10 +40,6 @@ impl Packed {
             rows += 1;
         }
         (next == bytes.len()).then_some(Packed { bytes, rows })
-    }
-
-    pub(super) fn into_bytes(self) -> Bytes {
-        self.bytes
     }
 
     pub(super) fn rows(&self) -> usize {
@@ -68,18 +61,6 @@ impl Packed {
         })
     }
 
-    /// Returns the offset of the first row from the offset `at` on whose key is at least `least`, and the offset that follows this row.
-    pub(super) fn find(&self, mut at: u32, least: &[u8]) -> Option<(u32, u32)> {
-        while (at as usize) < self.bytes.len() {
-            let following = self.following(at);
-            if self.key(at) >= least {
-                return Some((at, following));
-            }
-            at = following;
-        }
-        None
-    }
-
     fn following(&self, at: u32) -> u32 {
         let (key, value) = lengths(&self.bytes, at as usize);
         at + (HEADER_BYTES + key + value.unwrap_or_default()) as u32
@@ -88,6 +69,12 @@ impl Packed {
     pub(super) fn key(&self, at: u32) -> &[u8] {
         let begin = at as usize + HEADER_BYTES;
         &self.bytes[begin..begin + lengths(&self.bytes, at as usize).0]
+    }
+
+    pub(super) fn row_ref(&self, at: u32) -> RowRef<'_> {
+        let (key, value) = lengths(&self.bytes, at as usize);
+        let (key, rest) = self.bytes[at as usize + HEADER_BYTES..].split_at(key);
+        (key, value.map(|value| &rest[..value]))
     }
 
     /// Returns key and value. Both are slices that keep the whole buffer in memory.
@@ -99,9 +86,25 @@ impl Packed {
     }
 }
 
+pub(super) fn append(bytes: &mut Vec<u8>, (key, value): RowRef<'_>) {
+    // A batch has at most some MiB.
+    bytes.put_u32_le(key.len() as u32);
+    bytes.put_u32_le(value.map_or(REMOVED_LENGTH, |value| value.len() as u32));
+    bytes.put_slice(key);
+    bytes.put_slice(value.unwrap_or_default());
+}
+
+pub(super) fn borrowed((key, value): &Row) -> RowRef<'_> {
+    (key, value.as_deref())
+}
+
 /// Returns the number of bytes that a row takes.
-pub(crate) fn length((key, value): &Row) -> usize {
-    HEADER_BYTES + key.len() + value.as_ref().map_or(0, Bytes::len)
+pub(crate) fn length(row: &Row) -> usize {
+    borrowed_length(borrowed(row))
+}
+
+pub(super) fn borrowed_length((key, value): RowRef<'_>) -> usize {
+    HEADER_BYTES + key.len() + value.map_or(0, <[u8]>::len)
 }
 
 /// Returns the lengths of key and value of the row at `at`. A removed key has no value.

@@ -4,7 +4,7 @@
 //! # Invariants
 //! - Nothing here is ever out of date, because a run does not change.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 
@@ -21,7 +21,7 @@ pub(super) struct BlockCache(Mutex<Vec<Found>>);
 /// The answer for all keys from `from` up to the last one of the block. Without a block, for all keys from there on.
 struct Found {
     from: Bytes,
-    block: Option<Block>,
+    block: Option<Arc<Block>>,
 }
 
 impl BlockCache {
@@ -31,7 +31,7 @@ impl BlockCache {
         below: &dyn Backend,
         run: u32,
         key: &[u8],
-    ) -> Result<Option<Block>, BackendError> {
+    ) -> Result<Option<Arc<Block>>, BackendError> {
         {
             let mut cached = self.locked();
             if let Some(at) = cached.iter().position(|found| found.answers(key)) {
@@ -40,7 +40,7 @@ impl BlockCache {
             }
         }
         let block = block::read(below, run, key, 1)?.pop();
-        let first = block.as_ref().and_then(Block::first_key);
+        let first = block.as_ref().map(|block| block.key(0));
         let from = Bytes::copy_from_slice(first.map_or(key, |first| first.min(key)));
         let mut cached = self.locked();
         cached.truncate(CACHED_BLOCKS - 1);
@@ -56,6 +56,6 @@ impl BlockCache {
 
 impl Found {
     fn answers(&self, key: &[u8]) -> bool {
-        self.from[..] <= *key && self.block.as_ref().is_none_or(|block| *key <= block.last_key[..])
+        self.from[..] <= *key && self.block.as_ref().is_none_or(|block| key <= block.last_key())
     }
 }

@@ -45,11 +45,7 @@ impl<'a> FrozenRuns<'a> {
         // Under the lock, so that no merge has replaced any of them yet.
         store.pins.add(&pinned);
         drop(runs);
-        Ok(FrozenRuns {
-            rows: MergedRuns::new(&*store.below, pinned.iter().copied(), from)?,
-            to,
-            _pinned: pinned,
-        })
+        Ok(FrozenRuns { rows: MergedRuns::new(&*store.below, &pinned, from)?, to, _pinned: pinned })
     }
 }
 
@@ -59,8 +55,10 @@ impl Iterator for FrozenRuns<'_> {
     fn next(&mut self) -> Option<Self::Item> {
         loop {
             match self.rows.next().transpose()? {
-                Ok((key, _)) if key[..] >= *self.to => return None,
-                Ok((key, Some(value))) => return Some(Ok((key, value))),
+                Ok((key, _)) if key >= self.to => return None,
+                Ok((key, Some(value))) => {
+                    return Some(Ok((Bytes::copy_from_slice(key), Bytes::copy_from_slice(value))));
+                }
                 Ok((_, None)) => {}
                 Err(error) => return Some(Err(error)),
             }

@@ -36,20 +36,20 @@ pub(super) struct Merge {
 }
 
 impl Runs {
-    /// Continues a merge, or begins one if there are too many runs.
-    pub(super) fn merge(&self, work: &mut PendingWork) -> Result<(), BackendError> {
+    /// Continues a merge, or begins one if there are too many runs, or if they are sparse and have at most `max_sparse_bytes`.
+    pub(super) fn merge(&self, work: &mut PendingWork, max_sparse_bytes: u64) -> Result<(), BackendError> {
         let merge = match work.merge.take() {
             Some(merge) => self.merge_newer(&merge, work).map(|()| Some(merge))?,
-            None => self.first_to_merge().map(|from| self.begin(from, work)),
+            None => self.first_to_merge(max_sparse_bytes).map(|from| self.begin(from, work)),
         };
         work.merge = merge.map_or(Ok(None), |merge| self.step(merge, work))?;
         Ok(())
     }
 
-    fn first_to_merge(&self) -> Option<usize> {
+    fn first_to_merge(&self, max_sparse_bytes: u64) -> Option<usize> {
         let runs = self.runs();
         let (sizes, room) = (sizes(&runs), self.room());
-        let is_whole = is_sparse(&runs) && sizes.iter().sum::<u64>() <= room;
+        let is_whole = is_sparse(&runs) && sizes.iter().sum::<u64>() <= room.min(max_sparse_bytes);
         if is_whole { Some(0) } else { plan::merged_from(&sizes, room) }
     }
 
@@ -73,12 +73,14 @@ impl Runs {
         work.next += 1;
         let some = &runs[from..];
         let (bytes, (fewest, most)) = (sizes(some).iter().sum(), self.step_bytes_range);
+        // A merge of all runs leaves no tombstone.
+        let kept_rows = |run: &Run| run.rows - if from == 0 { run.census.tombstones() } else { 0 };
         Merge {
             older: from,
             runs: some.iter().map(|run| run.number).collect(),
             bytes,
             from: Bytes::new(),
-            into: Writer::new(number, some.iter().map(|run| run.rows).sum::<u64>() as usize),
+            into: Writer::new(number, some.iter().map(kept_rows).sum::<u64>() as usize),
             step: match runs.len() {
                 ..URGENT_MERGE_RUNS => (bytes / MERGE_WRITES + 1).clamp(fewest, most),
                 URGENT_MERGE_RUNS.. => u64::MAX,
@@ -88,21 +90,19 @@ impl Runs {
 
     /// Merges some rows. Returns the merge unless it is complete.
     fn step(&self, mut merge: Merge, work: &mut PendingWork) -> Result<Option<Merge>, BackendError> {
-        let mut rows = MergedRuns::new(&*self.below, merge.runs.iter().copied(), &merge.from)?;
-        let (mut merged, mut last) = (0, Bytes::new());
+        let (mut rows, mut merged) = (MergedRuns::new(&*self.below, &merge.runs, &merge.from)?, 0);
         let runs = self.runs();
-        while merged < merge.step {
-            let Some(row) = rows.next()? else {
-                drop(runs);
-                self.replace(merge.older..merge.older + merge.runs.len(), merge.into, &[])?;
-                work.former.extend(merge.runs);
-                return Ok(None);
-            };
-            merged += packed::length(&row) as u64;
-            last.clone_from(&row.0);
+        while let Some(row) = rows.next()? {
             self.add(row, &runs[..merge.older], &mut merge.into)?;
+            merged += packed::borrowed_length(row) as u64;
+            if merged >= merge.step {
+                return Ok(Some(Merge { from: after(row.0), ..merge }));
+            }
         }
-        Ok(Some(Merge { from: after(&last), ..merge }))
+        drop(runs);
+        self.replace(merge.older..merge.older + merge.runs.len(), merge.into, &[])?;
+        work.former.extend(merge.runs);
+        Ok(None)
     }
 }
 

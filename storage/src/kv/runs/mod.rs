@@ -4,7 +4,7 @@
 //! # Layout
 //! - `run`: what is known of a run; `summary`: stores that
 //! - `block`: a part of a run, which is one row of the store below; `cache`: the blocks that were searched last
-//! - `writer`: writes a run; `merged`: reads several runs as one
+//! - `writer`: writes a run; `cursor`: reads one; `merged`: reads several as one
 //! - `filter`: tells in which runs a key may be; `plan`: which runs are merged; `merge`: does that
 //! - `frozen`: keeps runs for a reader that takes long
 //! - [`on_disk`]: the runs of a data folder
@@ -18,6 +18,7 @@
 
 mod block;
 mod cache;
+mod cursor;
 mod filter;
 mod frozen;
 mod merge;
@@ -39,12 +40,11 @@ use bytes::{BufMut, Bytes, BytesMut};
 use self::block::block_key;
 use self::frozen::{FrozenRuns, Pins};
 use self::merge::{MERGE_SPACE_FACTOR, Merge, STEP_BYTES_RANGE, is_sparse};
-use self::merged::MergedRuns;
 use self::run::{PREFIX_BYTES, Run, key_hash};
 use self::writer::Writer;
-use super::backend::{Backend, BackendError, Batch, FrozenRows, Row, prefix_end, sorted};
+use super::backend::{Backend, BackendError, Batch, FrozenRows, prefix_end, sorted};
 use super::gaps::Gaps;
-use super::packed;
+use super::packed::{self, RowRef};
 
 /// Reserved run number under which the list of runs is stored.
 const RUN_LIST_NUMBER: u32 = 0;
@@ -125,10 +125,10 @@ impl Runs {
     }
 
     /// Adds a row to a new run, unless it removes a key that no `older` run has.
-    fn add(&self, row: Row, older: &[Run], to: &mut Writer) -> Result<(), BackendError> {
+    fn add(&self, row: RowRef<'_>, older: &[Run], to: &mut Writer) -> Result<(), BackendError> {
         self.progress.fetch_add(1, Ordering::Relaxed);
         if row.1.is_none() {
-            let hash = key_hash(&row.0[..]);
+            let hash = key_hash(row.0);
             if !older.iter().any(|run| run.filter.may_have(hash)) {
                 return Ok(());
             }
@@ -197,9 +197,10 @@ impl Backend for Runs {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, BackendError> {
         let hash = key_hash(key);
         for run in self.runs().iter().rev().filter(|run| run.filter.may_have(hash)) {
-            if let Some((_, value)) = run.find(&*self.below, key)? {
-                // Copied, because the value would keep its block in memory.
-                return Ok(value.map(|value| Bytes::copy_from_slice(&value)));
+            if let Some(block) = run.block_at(&*self.below, key)?
+                && let Some(position) = block.position_of(key).filter(|position| block.key(*position) == key)
+            {
+                return Ok(block.row(position).1.map(Bytes::copy_from_slice));
             }
         }
         Ok(None)
@@ -218,30 +219,24 @@ impl Backend for Runs {
             rows.iter().filter(|(_, value)| value.is_some()).map(|(key, _)| key.clone()).collect();
         let end = {
             let older = self.runs();
-            rows.into_iter().try_for_each(|row| self.add(row, &older, &mut run))?;
+            rows.iter().try_for_each(|row| self.add(packed::borrowed(row), &older, &mut run))?;
             older.len()
         };
         self.replace(end..end, run, &stored)?;
-        self.merge(&mut work)?;
+        // A large store is left to `tidy`: while a mass deletion goes on, most of what a merge writes is about to be removed.
+        self.merge(&mut work, self.step_bytes_range.1)?;
         self.remove(&mut work, MIN_REMOVED_BLOCKS.max(REMOVALS_PER_NEW_BLOCK * writer::blocks(bytes)))
     }
 
     fn scan(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<(Bytes, Bytes)>, BackendError> {
-        let mut rows = Vec::new();
         if from >= to || limit == 0 {
-            return Ok(rows);
+            return Ok(Vec::new());
         }
         let prefix = from.first_chunk::<PREFIX_BYTES>().filter(|prefix| to.starts_with(&prefix[..]));
         let prefix = prefix.map(|prefix| key_hash(&prefix[..]));
         let runs = self.runs();
         let runs = runs.iter().filter(|run| prefix.is_none_or(|hash| run.filter.may_have(hash)));
-        let mut merged = MergedRuns::cached(&*self.below, runs, from)?;
-        while rows.len() < limit
-            && let Some((key, value)) = merged.next_value(&self.gaps, to)?
-        {
-            rows.push((Bytes::copy_from_slice(&key), Bytes::copy_from_slice(&value)));
-        }
-        Ok(rows)
+        merged::scan(&*self.below, &runs.collect::<Vec<_>>(), &self.gaps, (from, to), limit)
     }
 
     fn freeze(&self, from: &'static [u8], to: &'static [u8]) -> Result<FrozenRows<'_>, BackendError> {
@@ -253,7 +248,7 @@ impl Backend for Runs {
         let step = work.merge.as_ref().map_or(0, |merge| merge.step);
         let (before, free) = (self.progress.load(Ordering::Relaxed), (self.free)());
         if is_sparse(&self.runs()) && free / MERGE_SPACE_FACTOR >= step {
-            self.merge(&mut work)?;
+            self.merge(&mut work, u64::MAX)?;
             self.remove(&mut work, MIN_REMOVED_BLOCKS)?;
         } else if self.shrink_below(&work.former, free)? {
             self.progress.fetch_add(1, Ordering::Relaxed);

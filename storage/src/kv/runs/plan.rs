@@ -1,6 +1,6 @@
 //! Decides which runs are merged.
 
-use crate::kv::backend::Row;
+use crate::kv::packed::RowRef;
 
 /// If there are more runs than this, some are merged. Each run is one more place in which to search for a row.
 const MAX_RUNS: usize = 12;
@@ -11,7 +11,7 @@ const ROWS_PER_TOMBSTONE: u64 = 3;
 /// deleting a file adds more rows of other kinds than it removes.
 const LISTED_KINDS: [u8; 3] = *b"fnw";
 /// The tombstones of one kind are worth a merge that rewrites this many rows for each of them.
-const MERGED_ROWS_PER_TOMBSTONE: u64 = 64;
+const MERGED_ROWS_PER_TOMBSTONE: u64 = 16;
 
 /// Counts rows and tombstones: of each of the [`LISTED_KINDS`], and last of all other kinds.
 #[derive(Clone, Copy, Default)]
@@ -33,7 +33,11 @@ impl Census {
         self.0.map(|count| [count.rows, count.tombstones])
     }
 
-    pub(super) fn note(&mut self, (key, value): &Row) {
+    pub(super) fn tombstones(self) -> u64 {
+        Count::sum(self.0.into_iter()).tombstones
+    }
+
+    pub(super) fn note(&mut self, (key, value): RowRef<'_>) {
         let kind = LISTED_KINDS.iter().position(|kind| key.first() == Some(kind));
         let count = &mut self.0[kind.unwrap_or(LISTED_KINDS.len())];
         count.rows += 1;

@@ -1,9 +1,9 @@
 //! What is kept in memory of a run, and how a start gets it back.
 
 use std::panic::resume_unwind;
+use std::sync::Arc;
 use std::thread::{self, ScopedJoinHandle};
 
-use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::block::Block;
@@ -12,8 +12,8 @@ use super::filter::Filter;
 use super::merged::MergedRuns;
 use super::plan::Census;
 use super::summary;
-use crate::kv::backend::{Backend, BackendError, Row};
-use crate::kv::packed;
+use crate::kv::backend::{Backend, BackendError};
+use crate::kv::packed::{self, RowRef};
 
 /// Length of a key prefix that consists of a kind and a hash. The store is often asked whether any key has such a prefix, so the filters
 /// contain these prefixes, too.
@@ -62,13 +62,14 @@ impl Run {
             return Ok(run);
         }
         let mut run = Run::new(number, rows as usize);
-        let (mut merged, mut last) = (MergedRuns::new(below, std::iter::once(number), b"")?, Bytes::new());
+        let (mut merged, mut last) = (MergedRuns::new(below, &[number], b"")?, Vec::new());
         while let Some(row) = merged.next()? {
-            if run.rows > 0 && row.0 <= last {
+            if run.rows > 0 && *row.0 <= *last {
                 return Err(BackendError::Row(format!("run {number} is not sorted")));
             }
-            run.note(&row);
-            last = row.0;
+            run.count(row);
+            filter_entries(row.0).for_each(|hash| run.filter.add(hash));
+            row.0.clone_into(&mut last);
         }
         if run.rows == rows {
             Ok(run)
@@ -78,26 +79,25 @@ impl Run {
     }
 
     /// Returns the block in which the row with this key, or else the next one, would be.
-    pub(super) fn block_at(&self, below: &dyn Backend, key: &[u8]) -> Result<Option<Block>, BackendError> {
+    pub(super) fn block_at(
+        &self,
+        below: &dyn Backend,
+        key: &[u8],
+    ) -> Result<Option<Arc<Block>>, BackendError> {
         self.cache.seek(below, self.number, key)
     }
 
-    /// Returns the row with this key, if the run has one. The value is `None` if the key was removed.
-    pub(super) fn find(&self, below: &dyn Backend, key: &[u8]) -> Result<Option<Row>, BackendError> {
-        let Some(Block { rows, .. }) = self.block_at(below, key)? else { return Ok(None) };
-        Ok(rows.find(0, key).filter(|(at, _)| rows.key(*at) == key).map(|(at, _)| rows.row(at)))
-    }
-
-    /// Notes that the run has this row.
-    pub(super) fn note(&mut self, row: &Row) {
+    pub(super) fn count(&mut self, row: RowRef<'_>) {
         self.rows += 1;
         self.census.note(row);
-        self.bytes += packed::length(row) as u64;
-        self.filter.add(key_hash(&row.0));
-        if row.0.len() > PREFIX_BYTES {
-            self.filter.add(key_hash(&row.0[..PREFIX_BYTES]));
-        }
+        self.bytes += packed::borrowed_length(row) as u64;
     }
+}
+
+/// Returns the hashes that the filter of a run with this key has to contain.
+pub(super) fn filter_entries(key: &[u8]) -> impl Iterator<Item = u64> {
+    let prefix = (key.len() > PREFIX_BYTES).then(|| &key[..PREFIX_BYTES]);
+    std::iter::once(key).chain(prefix).map(key_hash)
 }
 
 /// The hash by which filters know a key. Stored summaries depend on it.

@@ -148,6 +148,17 @@ fn numbered(kind: u8, numbers: Range<u16>, value: Option<&'static str>) -> Batch
         .collect()
 }
 
+/// Removing half of a store that is larger than a step of a merge begins no merge. Tidying does it.
+#[test]
+fn a_large_store_waits_for_tidying() {
+    let runs = Runs { step_bytes_range: (0, 4000), ..Runs::open(Arc::<Memory>::default()).unwrap() };
+    runs.write(numbered(b'f', 0..5000, Some(""))).unwrap();
+    runs.write(numbered(b'f', 0..4000, None)).unwrap();
+    assert!(runs.work().merge.is_none() && runs.runs().len() == 2);
+    assert!((0..100).any(|_| !runs.tidy().unwrap()));
+    assert!(runs.runs().iter().map(|run| run.rows).eq([1000]));
+}
+
 /// Deleted files leave more rows than they had. A listing has their tombstones passed on and merged away, without any further write.
 #[test]
 fn tombstones_among_old_records() {
@@ -320,7 +331,10 @@ fn blocks_that_are_lost() {
     let row = |key: u16| (Bytes::copy_from_slice(&key.to_be_bytes()), Some(Bytes::new()));
     Runs::open(below.clone()).unwrap().write((0..500).map(row).collect()).unwrap();
     let (at, block) = below.scan(&block_key(1, b""), b"\xff", 1).unwrap().remove(0);
-    for damaged in [None, Some(block.slice(1..)), Some(block.slice(..block.len() - 1))] {
+    let (empty, first_row) = (Bytes::new(), block.slice(..packed::length(&row(0))));
+    for damaged in
+        [None, Some(empty), Some(first_row), Some(block.slice(1..)), Some(block.slice(..block.len() - 1))]
+    {
         below.write(vec![(at.clone(), damaged)]).unwrap();
         assert!(Runs::open(below.clone()).is_err());
     }

@@ -1,10 +1,12 @@
 //! Writes the rows of a new run in blocks.
 
+use bytes::Bytes;
+
 use super::block::block_key;
-use super::run::Run;
+use super::run::{Run, filter_entries};
 use super::summary::{self, Checksum};
-use crate::kv::backend::{Backend, BackendError, Batch, Row};
-use crate::kv::packed::{self, Packed};
+use crate::kv::backend::{Backend, BackendError, Batch};
+use crate::kv::packed::{self, RowRef};
 
 /// Size in bytes at which a block is complete. To find a row, the store reads the whole block that contains it. Writing a block takes one
 /// change of the store instead of dozens.
@@ -15,10 +17,11 @@ const BATCH_BYTES: usize = 256 << 10;
 /// A run that is being written.
 pub(super) struct Writer {
     run: Run,
-    /// Rows of the next block.
-    rows: Vec<Row>,
-    /// Size of `rows` in bytes.
-    length: usize,
+    /// The packed rows of the next block.
+    rows: Vec<u8>,
+    last_key: Vec<u8>,
+    /// What these rows add to the filter. Each hash misses the processor's cache, and in one loop the misses are served together.
+    hashes: Vec<u64>,
     /// Complete blocks that are not in the store yet.
     blocks: Batch,
     /// Size of `blocks` in bytes.
@@ -33,7 +36,8 @@ impl Writer {
         Writer {
             run,
             rows: Vec::new(),
-            length: 0,
+            last_key: Vec::new(),
+            hashes: Vec::new(),
             blocks: Batch::new(),
             waiting: 0,
             checksum: Checksum::default(),
@@ -41,11 +45,12 @@ impl Writer {
     }
 
     /// Adds a row, whose key lies after all those before it.
-    pub(super) fn add(&mut self, row: Row, below: &dyn Backend) -> Result<(), BackendError> {
-        self.run.note(&row);
-        self.length += packed::length(&row);
-        self.rows.push(row);
-        if self.length >= BLOCK_BYTES {
+    pub(super) fn add(&mut self, row: RowRef<'_>, below: &dyn Backend) -> Result<(), BackendError> {
+        self.run.count(row);
+        self.hashes.extend(filter_entries(row.0));
+        packed::append(&mut self.rows, row);
+        row.0.clone_into(&mut self.last_key);
+        if self.rows.len() >= BLOCK_BYTES {
             self.end_block();
             if self.waiting >= BATCH_BYTES {
                 self.waiting = 0;
@@ -63,14 +68,15 @@ impl Writer {
     }
 
     fn end_block(&mut self) {
-        if let Some((last, _)) = self.rows.last() {
-            let block = Packed::new(&self.rows).into_bytes();
-            self.checksum.add(&block);
-            self.waiting += block.len();
-            self.blocks.push((block_key(self.run.number, last), Some(block)));
+        if self.rows.is_empty() {
+            return;
         }
+        self.hashes.drain(..).for_each(|hash| self.run.filter.add(hash));
+        self.checksum.add(&self.rows);
+        self.waiting += self.rows.len();
+        let block = Bytes::copy_from_slice(&self.rows);
+        self.blocks.push((block_key(self.run.number, &self.last_key), Some(block)));
         self.rows.clear();
-        self.length = 0;
     }
 }
 

@@ -148,7 +148,8 @@ impl WriteBuffer {
     fn tidy(&self) -> bool {
         let _passing = self.passing.lock().unwrap_or_else(PoisonError::into_inner);
         let mut state = self.state();
-        if state.is_urgent() || state.is_tidying_over || state.flushing > 0 {
+        let is_busy = state.is_urgent() || state.recent.bytes() >= GROUP_BYTES;
+        if is_busy || state.is_tidying_over || state.flushing > 0 {
             return false;
         }
         state.is_writing_back = true;
