@@ -6,7 +6,6 @@ use futures_util::future::join_all;
 use gossamer_client::{GetError, PutOptions, Silent, StreamSink};
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::PART_CHUNKS;
-use gossamer_proto::v1::Queue;
 
 use crate::fake::Fake;
 use crate::writes::content;
@@ -64,8 +63,9 @@ async fn combined() {
         client.put_bytes(name, content(size(name)), PutOptions::default()).await.unwrap();
     }
     fake.state().inline.insert("files/99".to_owned(), content(100).slice(1..));
+    // Not all requests: if the large file is late, a second node is asked for it, and that request may arrive after the read has ended.
     let requests_for = async |names: &[&str]| {
-        let before = fake.requests_for(Queue::ReadQueue);
+        let before = fake.state().look_ups;
         let results = join_all(names.iter().map(|name| client.get_bytes(name, 1 << 20))).await;
         for (name, result) in names.iter().zip(results) {
             match *name {
@@ -74,7 +74,7 @@ async fn combined() {
                 _ => assert!(result.unwrap().1 == content(size(name)), "{name}"),
             }
         }
-        fake.requests_for(Queue::ReadQueue) - before
+        fake.state().look_ups - before
     };
     assert_eq!(requests_for(&small).await, 32, "nothing is known of the sizes");
     assert_eq!(requests_for(&small).await, 3, "the first read leaves at once");
