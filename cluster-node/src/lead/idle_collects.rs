@@ -1,7 +1,7 @@
 //! Decides when a cluster in which nothing changes has had enough Collects.
 //!
 //! # Invariants
-//! - A change counts even if it is applied while a Collect is being proposed, or in the same entry.
+//! - A change counts even if it is applied while a Collect is being proposed. In the Collect's own entry, it counts if it releases a chunk.
 //!
 //! # What it does not guarantee
 //! - Collects for a follower that tags its chunks much later than the leader (ADR 79).

@@ -194,11 +194,11 @@ impl Chunks {
     ) -> Result<(), ChunkError> {
         for (hash, from) in records {
             self.check()?;
-            // Asking the index where it is would read a random page for each chunk.
+            // Asking the index where it is would read a random page for each chunk. If it was freed meanwhile, its copy is dead space.
             let whole = self.read_record(&hash, &from).ok().flatten().filter(|data| Hash::of(data) == hash);
             let data = match whole.map_or_else(|| self.get_checked(&hash), |data| Ok(Some(data))) {
                 Ok(Some(data)) => data,
-                // The chunk was freed, or it was damaged and has been dropped.
+                // The record is damaged, and its chunk has been dropped or freed.
                 Ok(None) | Err(ChunkError::Corrupt(_)) => continue,
                 Err(error) => return Err(error),
             };
