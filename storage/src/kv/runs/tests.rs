@@ -148,7 +148,7 @@ fn numbered(kind: u8, numbers: Range<u16>, value: Option<&'static str>) -> Batch
         .collect()
 }
 
-/// Removing half of a store that is larger than a step of a merge begins no merge. Tidying does it.
+/// Removing most of a store that is larger than a step of a merge begins no merge. Tidying does it.
 #[test]
 fn a_large_store_waits_for_tidying() {
     let runs = Runs { step_bytes_range: (0, 4000), ..Runs::open(Arc::<Memory>::default()).unwrap() };
