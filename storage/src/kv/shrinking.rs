@@ -50,6 +50,8 @@ struct Rewrite {
     copy: Option<NewTree>,
     /// The bloat after the last attempt. The next one waits until it has doubled, so that one that does not help is not repeated.
     last_bloat: u64,
+    /// The most during this attempt. It is judged by them, because rows that are removed meanwhile may already be in the copy.
+    peak_row_bytes: u64,
 }
 
 struct NewTree {
@@ -211,10 +213,12 @@ impl Backend for ShrinkingSled {
             {
                 return Ok(false);
             }
+            rewrite.peak_row_bytes = 0;
         } else if free_bytes < room_bytes {
             self.give_up(&mut rewrite, &"the disk is filling up");
             return Ok(false);
         }
+        rewrite.peak_row_bytes = rewrite.peak_row_bytes.max(row_bytes);
         match without_panic(|| self.step(rewrite.copy.take(), obsolete)) {
             Ok(Some(copy)) => {
                 rewrite.copy = Some(copy);
@@ -223,7 +227,7 @@ impl Backend for ShrinkingSled {
             Ok(None) => self.replace()?,
             Err(error) => self.give_up(&mut rewrite, &error),
         }
-        rewrite.last_bloat = self.bloat(row_bytes);
+        rewrite.last_bloat = self.bloat(rewrite.peak_row_bytes);
         Ok(true)
     }
 
@@ -333,6 +337,22 @@ mod tests {
         let runs = Runs::open(Arc::new(ShrinkingSled::open(&dir).unwrap())).unwrap();
         let all = |store: &dyn Backend| store.scan(b"", &END_KEY, usize::MAX).unwrap();
         assert!(all(&runs) == all(&model));
+    }
+
+    /// Rows that become obsolete once they are in the copy are left behind by a second one.
+    #[test]
+    fn rewritten_again_if_emptied_meanwhile() {
+        let folder = tempfile::tempdir().unwrap();
+        let store = ShrinkingSled::open(&folder.path().join("rows")).unwrap();
+        let key = |number: u16| Bytes::copy_from_slice(&number.to_be_bytes());
+        let write = |number| store.write(vec![(key(number), Some(vec![7; 60_000].into()))]).unwrap();
+        (0..800).for_each(write);
+        assert!(store.shrink(0, u64::MAX, &[key(0)..key(800)]).unwrap());
+        (800..1600).for_each(write);
+        assert!(store.shrink(800 * 60_000, u64::MAX, &[key(0)..key(800)]).unwrap());
+        assert!((0..100).any(|_| !store.shrink(0, u64::MAX, &[key(0)..key(1599)]).unwrap()));
+        assert!(store.bloat(0) <= 2, "{}", store.bloat(0));
+        assert!(store.get(&key(1599)).unwrap().is_some());
     }
 
     /// Exactly the rows outside of the ranges remain, whether a range touches the next one or lies between two steps.
