@@ -339,6 +339,29 @@ mod tests {
         assert!(all(&runs) == all(&model));
     }
 
+    /// The summaries of obsolete runs take hundreds of megabytes after ten million files. That of a run between them stays.
+    #[test]
+    fn rewritten_without_obsolete_summaries() {
+        let folder = tempfile::tempdir().unwrap();
+        let sled = Arc::new(ShrinkingSled::open(&folder.path().join("rows")).unwrap());
+        let header = |run: u8| [0, 0, 0, 0, 0, 0, 0, run];
+        let write_summary = |run| {
+            let key = |piece: u32| [&header(run)[..], &piece.to_be_bytes()].concat().into();
+            sled.write((0..500).map(|piece| (key(piece), Some(vec![7; 60_000].into()))).collect()).unwrap();
+        };
+        write_summary(1);
+        let row = |key: u32| (Bytes::copy_from_slice(&key.to_be_bytes()), Some(Bytes::new()));
+        Runs::open(sled.clone()).unwrap().write((0..70_000).map(row).collect()).unwrap();
+        [1, 3].into_iter().for_each(write_summary);
+        let listed = sled.scan(&header(2), &header(3), usize::MAX).unwrap();
+
+        let runs = Runs::open(sled.clone()).unwrap();
+        assert!(runs.tidy().unwrap());
+        assert!((0..100).any(|_| runs.tidy().unwrap() && sled.rewrite().copy.is_none()));
+        assert!(!listed.is_empty() && sled.scan(&header(1), &header(4), usize::MAX).unwrap() == listed);
+        assert!(Runs::open(sled).unwrap().get(&row(69_999).0).unwrap().is_some());
+    }
+
     /// Rows that become obsolete once they are in the copy are left behind by a second one.
     #[test]
     fn rewritten_again_if_emptied_meanwhile() {

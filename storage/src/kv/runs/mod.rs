@@ -157,13 +157,14 @@ impl Runs {
         Ok(())
     }
 
-    /// Lets the store below do a step towards smaller files, without the blocks of the `former` runs. Waits for their readers.
+    /// Lets the store below do a step towards smaller files, without the `former` runs. Waits for their readers.
     fn shrink_below(&self, former: &[u32], free_bytes: u64) -> Result<bool, BackendError> {
         if former.iter().any(|run| self.pins.has(*run)) {
             return Ok(false);
         }
-        let mut obsolete: Vec<_> =
-            former.iter().map(|run| block_key(*run, b"")..block_key(run + 1, b"")).collect();
+        let blocks = former.iter().map(|run| block_key(*run, b"")..block_key(run + 1, b""));
+        let summaries = former.iter().map(|run| summary::key(*run)..summary::key(run + 1));
+        let mut obsolete: Vec<_> = blocks.chain(summaries).collect();
         obsolete.sort_by(|one, other| one.start.cmp(&other.start));
         self.below.shrink(self.row_bytes().unwrap_or_default(), free_bytes, &obsolete)
     }
