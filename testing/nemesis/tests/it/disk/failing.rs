@@ -63,6 +63,7 @@ fn fail(node: &mut Machine, n: u64) -> Duration {
             failed => failed.map(Some),
         });
         let failed = Instant::now();
+        eprintln!("the sync of {file:?} has failed");
         if file.is_none_or(|file| !may_carry_on(&file)) {
             assert_eq!(node.ended(), Some(1), "{}", node.stderr());
             // If an earlier failure has ended the node, this one would hit its next start.
