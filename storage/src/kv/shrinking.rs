@@ -50,7 +50,7 @@ struct Rewrite {
     copy: Option<NewTree>,
     /// The bloat after the last attempt. The next one waits until it has doubled, so that one that does not help is not repeated.
     last_bloat: u64,
-    /// The most during this attempt. It is judged by them, because rows that are removed meanwhile may already be in the copy.
+    /// The largest size of the rows during this attempt. Its bloat is relative to that: rows removed meanwhile may already be in the copy.
     peak_row_bytes: u64,
 }
 
