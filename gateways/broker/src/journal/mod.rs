@@ -93,7 +93,7 @@ impl<'a> Journal<'a> {
                 })
                 .await;
             self.report(saved);
-            let pause = if self.length.is_none() { RETRY_INTERVAL } else { SAVE_INTERVAL };
+            let pause = if self.is_failing { RETRY_INTERVAL } else { SAVE_INTERVAL };
             if stopped.run_until_cancelled(sleep_until(began + pause)).await.is_none() {
                 break;
             }
@@ -156,12 +156,14 @@ impl<'a> Journal<'a> {
     /// changed anything.
     async fn update_released(&mut self) -> io::Result<()> {
         let level = self.context.state().level;
-        if level == 0 || self.released_level.replace(level) == Some(level) {
+        if level == 0 || self.released_level == Some(level) {
             return Ok(());
         }
         let saved =
             (level < level::TOPIC_JOURNAL).then(|| self.context.state().in_released_form(Instant::now()));
-        self.with_folder(move |folder| folder.set_released(saved.as_ref())).await
+        self.with_folder(move |folder| folder.set_released(saved.as_ref())).await?;
+        self.released_level = Some(level);
+        Ok(())
     }
 
     /// Runs a blocking call, and tells the operator if it hangs.

@@ -139,3 +139,20 @@ async fn rollback() {
     Running::start(&world, level::TOPIC_JOURNAL).await.stop().await;
     assert_eq!((durable(&disk), folder(&disk).load().0.sessions.len(), read()), (vec![3, 2], 1, None));
 }
+
+/// The file for a rollback is written again after a failure, and the operator is warned until then.
+#[tokio::test(start_paused = true)]
+async fn rollback_after_a_failed_sync() {
+    let disk = Memory::new();
+    let running = Running::start(&folder(&disk).world, 0).await;
+    let is_durable = || {
+        let Folder { world, dir } = folder(&disk.durable_copy());
+        small_file::read_bytes(&world, &dir.join(released::FILE_NAME), 4096).unwrap().is_some()
+    };
+    disk.fail_sync(1);
+    running.broker.0.state().level = 2;
+    sleep(2 * SAVE_INTERVAL).await;
+    assert_eq!((is_durable(), running.has_alert()), (false, true));
+    sleep(RETRY_INTERVAL).await;
+    assert_eq!((is_durable(), running.has_alert()), (true, false));
+}
