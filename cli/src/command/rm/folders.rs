@@ -22,6 +22,9 @@ use crate::undo_line;
 
 /// How many names are kept in memory at a time.
 const NAMES_PER_BATCH: usize = 4_000;
+/// Every read waits until the deletes that are in flight have been applied. With fewer than these, deleting would have less than half the
+/// rate of copying where disks or links are slow.
+const DELETE_CONCURRENCY: usize = WRITE_CONCURRENCY / 2;
 
 pub(super) async fn run(common: &Common, rm: &Rm, names: Vec<String>) -> Result<(), Failure> {
     let client = client(common).await?;
@@ -201,7 +204,7 @@ impl RemoveJob<'_> {
             if names.is_empty() {
                 break;
             }
-            many(names, WRITE_CONCURRENCY, failures, |info| self.one(info, newest, shown)).await;
+            many(names, DELETE_CONCURRENCY, failures, |info| self.one(info, newest, shown)).await;
         }
         Ok(())
     }
