@@ -4,6 +4,9 @@
 //! # Invariants
 //! - A name that a stranger has is neither taken nor changed: people and certificates rely on it. So a lookup replaces the probing of
 //!   RFC 6762, which renames.
+//!
+//! # What it does not guarantee
+//! - That a former owner is silent when it comes back. It cannot tell its absence from an outage until it hears the leader or its successor.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
