@@ -156,9 +156,9 @@ impl LabOptions {
         }
     }
 
-    /// The folder in which the logs of a failed run are kept.
+    /// The folder in which the logs of a failed run are kept. A later run with the same seed has another one.
     fn logs(&self, what: &str) -> PathBuf {
-        std::env::temp_dir().join(format!("gossamer-nemesis-{what}-{}", self.seed))
+        std::env::temp_dir().join(format!("gossamer-nemesis-{what}-{}-{}", self.seed, std::process::id()))
     }
 }
 
