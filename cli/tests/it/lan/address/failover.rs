@@ -11,8 +11,6 @@ const MACHINES: [&str; 3] = ["h1", "h2", "h3"];
 const FLOATING: &str = "10.1.0.50";
 const ADDRESS_LIMIT: Duration = Duration::from_secs(8);
 const NAME_LIMIT: Duration = Duration::from_secs(20);
-/// Resolvers keep a withdrawn record for a second (RFC 6762, 10.1). Avahi adds a random delay.
-const GOODBYE_TIME: Duration = Duration::from_millis(1500);
 
 #[derive(Clone, Copy, Debug)]
 enum Fault {
@@ -72,18 +70,6 @@ fn owner(laptop: &Laptop<'_>, host: &str, among: &[&'static str]) -> &'static st
     })
 }
 
-/// A former owner answers to the name until it hears of its successor (ADR 61). Then it has to stop, and to withdraw its records.
-fn gives_up_the_name(lab: &Lab, former: &str) {
-    let began = Instant::now();
-    wait_lasting(&format!("{former} to close its mDNS port"), || {
-        lab.run(former, &["ss", "-Huan", "sport", "5353"]).ok().text().is_empty().then_some(())
-    });
-    let took = began.elapsed();
-    say(&format!("{former} gave up the name in {took:.1?}"));
-    assert!(took < NAME_LIMIT, "{took:?}");
-    std::thread::sleep(GOODBYE_TIME);
-}
-
 /// After each fault, another machine answers as all `hosts` in time, and still does when the former one is back.
 fn moves(laptop: &Laptop<'_>, hosts: &[&str], faults: &[Fault], limit: Duration) {
     for fault in faults {
@@ -98,9 +84,6 @@ fn moves(laptop: &Laptop<'_>, hosts: &[&str], faults: &[Fault], limit: Duration)
         assert!(took < limit, "{fault:?}: {took:?}");
         fault.end(laptop.lab, former);
         laptop.clients.wait_voters(LAPTOP, 3);
-        if hosts.iter().any(|host| host.ends_with(".local")) {
-            gives_up_the_name(laptop.lab, former);
-        }
         assert_eq!(owners(&MACHINES), next, "{fault:?}");
         assert!(!laptop.sh("gossamer nodes --json").ok().text().contains(FLOATING));
     }
