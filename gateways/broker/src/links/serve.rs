@@ -74,12 +74,16 @@ impl Topics for Service {
     ) -> Result<Response<v1::ClaimedSession>, Status> {
         // Both waits together are shorter than the patience of the other broker.
         let (context, claim, max_wait) = (&*self.context, request.into_inner(), TOPIC_GIVE_UP * 2 / 5);
+        let flush = context.state().flush_for_claim(&claim);
         wait_until(context, max_wait, |state| {
-            claim.clean || !state.is_catching_up(&claim.client, Instant::now())
+            claim.clean
+                || !state.is_catching_up(&claim.client, Instant::now()) && state.unflushed(&flush).is_empty()
         })
         .await;
-        let session = context.state().answer_claim(&claim, Instant::now());
-        if session.is_some() {
+        let unflushed = context.state().unflushed(&flush);
+        let mut session = context.state().answer_claim(&claim, Instant::now());
+        if let Some(session) = &mut session {
+            session.unheard.extend(unflushed);
             // The will of the former connection has to be everywhere before the client can announce itself.
             let wills = context.state().will_positions();
             wait_until(context, max_wait, |state| state.has_given(&wills)).await;

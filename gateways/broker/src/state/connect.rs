@@ -97,7 +97,7 @@ impl BrokerState {
         session.may_be_saved |= session.is_copied() || lacks_broker;
         (session.until, session.expires, session.inherited_from, session.restored) = (None, None, None, None);
         // If the session's move to this broker was interrupted, some messages may have stayed behind.
-        session.lost += u64::from(std::mem::take(&mut session.is_arriving));
+        session.lost += u64::from(session.arriving_since.take().is_some());
         session.lacks = CopyLacks::All;
         session.location = Location::Here(Box::new(connection));
         let epoch = session.epoch;

@@ -13,6 +13,8 @@ use super::moves::{COPY_RETENTION, Changes};
 use super::session::{CopyLacks, InFlight, Location, Session};
 use super::stored::{expires, last_id_after_move, received};
 use super::{AnswerTicket, BrokerState, ConnectionHandle};
+use crate::CONNECT_TIMEOUT;
+use crate::codec::packet::Qos;
 
 /// How often a broker confirms each session to the broker that has its copy.
 pub(super) const COPY_REFRESH_INTERVAL: Duration = Duration::from_secs(60);
@@ -76,13 +78,13 @@ impl BrokerState {
         let (mut alone, mut left) = (Vec::new(), None);
         let (first, count) = (self.first_copied, self.sessions.len() as u32);
         for at in (first..count).chain(0..first) {
-            let Some(session) = self.session(at).filter(|session| session.needs_keeper(&running)) else {
+            let Some(session) = self.session(at).filter(|session| session.needs_keeper(&running, now)) else {
                 continue;
             };
             if session.keeper.is_none_or(|keeper| !open.contains(&keeper)) {
                 session.former.extend(session.keeper);
                 session.former.retain(|former| Some(*former) != next);
-                (session.keeper, session.lacks) = (next, CopyLacks::All);
+                (session.keeper, session.is_keeper_new, session.lacks) = (next, true, CopyLacks::All);
             }
             let (Some(keeper), lacks) = (session.keeper, session.lacks) else {
                 alone.append(&mut session.awaits_copy);
@@ -173,6 +175,9 @@ impl BrokerState {
             } else if answer.is_none() {
                 // If changes of filters were lost, the digest of the next update shows it.
                 session.lacks = session.lacks.max(sent);
+            } else if std::mem::take(&mut session.is_keeper_new) && session.has_queued_since(stored) {
+                // The keeper may have subscribed too late for these messages.
+                session.lacks = CopyLacks::All;
             }
             session.copied_epoch = stored.epoch;
             let waiting = session.awaits_copy.drain(..answers).collect();
@@ -251,7 +256,7 @@ impl BrokerState {
             }
             // The copy was refused. Without a session here, the reason was lack of room. A session that is still arriving may need what the
             // other broker has. In neither case is the other broker's session outdated.
-            if self.of_client(&stored.client).is_some_and(|session| !session.is_arriving) {
+            if self.of_client(&stored.client).is_some_and(|session| !session.is_arriving()) {
                 outdated.push(stored.client.clone());
             }
         }
@@ -293,7 +298,7 @@ impl BrokerState {
         let Some(at) = self.clients.get(progress.client.as_str()).copied() else { return true };
         let Some(session) = self.session(at) else { return true };
         if !matches!(session.location, Location::Copy(owner) if owner == node) {
-            return session.epoch <= progress.epoch || session.is_arriving || session.restored.is_some();
+            return session.epoch <= progress.epoch || session.is_arriving() || session.restored.is_some();
         }
         for v1::StoredProgress { source, number } in &progress.done {
             for known in [&mut session.done, &mut session.seen] {
@@ -331,7 +336,16 @@ impl BrokerState {
 
 impl Session {
     /// Whether this broker has to keep a copy of it at another one. `running` are the processes of the brokers that answer.
-    pub(super) fn needs_keeper(&self, running: &[u64]) -> bool {
-        self.is_copied() && !self.is_copy() && self.is_reconciled(running)
+    pub(super) fn needs_keeper(&self, running: &[u64], now: Instant) -> bool {
+        // A moving session has gaps. With a copy of it, the former broker would drop the messages that fill them as repeats.
+        let is_moving = self.arriving_since.is_some_and(|since| now < since + CONNECT_TIMEOUT);
+        self.is_copied() && !self.is_copy() && !is_moving && self.is_reconciled(running)
+    }
+
+    fn has_queued_since(&self, stored: &v1::StoredSession) -> bool {
+        let last_stored = stored.queue.last().and_then(|last| last.message.as_ref());
+        let last_stored = last_stored.map(|message| (message.source, message.number));
+        let last = self.unacknowledged().filter(|queued| queued.qos > Qos::Most).last();
+        self.lasts() && last.is_some_and(|last| Some(last.message.id()) != last_stored)
     }
 }

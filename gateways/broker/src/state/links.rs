@@ -203,6 +203,8 @@ pub(super) struct Inlet {
     pub(super) changes: BTreeMap<String, u32>,
     /// Number of the last change.
     pub(super) number: u64,
+    /// Everything has arrived that the other broker had queued when it heard of the change with this number.
+    pub(super) flushed: u64,
     pub(super) awaited: PendingAnswers,
     /// Whether to ask the other broker for all retained messages.
     pub(super) wants_retained: bool,
@@ -234,6 +236,7 @@ impl Inlet {
             has_missed: false,
             changes: BTreeMap::new(),
             number: 0,
+            flushed: 0,
             awaited,
             wants_retained: false,
             has_all_retained: false,

@@ -45,6 +45,16 @@ impl BrokerState {
         self.of_client(client)?.keeper
     }
 
+    /// Begins the flush that the answer to a claim waits for. A claim may overtake messages that the claiming broker has already passed
+    /// on without the session, and can get only from here.
+    pub(crate) fn flush_for_claim(&mut self, claim: &v1::ClaimSession) -> Changes {
+        let gets_messages = |session: &mut Session| session.lasts() && !session.filters.is_empty();
+        match !claim.clean && self.of_client(&claim.client).is_some_and(gets_messages) {
+            true => self.flush_inlets(),
+            false => Changes::new(),
+        }
+    }
+
     /// Gives the session of a client to the broker to which it has connected. A copy stays here until that broker decides about it. A
     /// session that has ended is returned with an expiry of 0 seconds.
     pub(crate) fn answer_claim(
@@ -167,7 +177,7 @@ impl BrokerState {
         if let Some(own) = own {
             self.absorb(at, &own, now);
         }
-        self.session(at)?.is_arriving = true;
+        self.session(at)?.arriving_since = Some(now);
         Some(self.changes())
     }
 
@@ -218,7 +228,7 @@ impl BrokerState {
         // lacked.
         let is_incomplete = last.is_empty() || all_lack_one_source(first) || all_lack_one_source(last);
         if let Some(session) = self.session(at) {
-            session.is_arriving = false;
+            session.arriving_since = None;
             if is_incomplete {
                 session.lost = session.lost.max(1);
             }

@@ -139,7 +139,7 @@ impl BrokerState {
             }
             if !is_ready
                 || session.is_copy()
-                || session.is_arriving
+                || session.is_arriving()
                 || session.restored.is_some() && here > request.node
             {
                 if let Some(restored) = &mut session.restored {

@@ -58,8 +58,8 @@ pub(super) struct Session {
     pub(super) seen: BTreeMap<u64, u64>,
     /// Messages that were lost, and that the client has not been told of.
     pub(super) lost: u64,
-    /// Whether it has come from other brokers that may have further messages for it.
-    pub(super) is_arriving: bool,
+    /// When it came from other brokers, as long as they may have further messages for it.
+    pub(super) arriving_since: Option<Instant>,
     /// Whether the session is already listed as congested.
     pub(super) is_noted: bool,
     pub(super) will: Option<Will>,
@@ -74,6 +74,8 @@ pub(super) struct Session {
     pub(super) until: Option<Instant>,
     /// The broker that has a copy of the session.
     pub(super) keeper: Option<u64>,
+    /// Whether that broker has yet to subscribe for the session.
+    pub(super) is_keeper_new: bool,
     /// Brokers that could not be reached, and may still have an earlier copy.
     pub(super) former: Vec<u64>,
     /// The broker that had the session, if this was its copy and the client has not come here yet.
@@ -203,6 +205,10 @@ impl Session {
         }
     }
 
+    pub(super) fn is_arriving(&self) -> bool {
+        self.arriving_since.is_some()
+    }
+
     pub(super) fn is_copy(&self) -> bool {
         matches!(self.location, Location::Copy(_))
     }
@@ -231,7 +237,7 @@ impl Session {
     /// message that reported it.
     pub(super) fn unreported_losses(&self) -> u64 {
         let unsure = self.flight.iter().filter(|flight| flight.queued.is_some());
-        self.lost + u64::from(self.is_arriving) + unsure.map(|flight| flight.lost).sum::<u64>()
+        self.lost + u64::from(self.is_arriving()) + unsure.map(|flight| flight.lost).sum::<u64>()
     }
 
     /// Messages from shared subscriptions, each with its filter, that other members of the groups can get instead of this client.

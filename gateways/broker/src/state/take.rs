@@ -10,6 +10,7 @@ use tokio::time::Instant;
 
 use super::BrokerState;
 use super::links::Inlet;
+use super::moves::Changes;
 use super::session::{CopyLacks, Session};
 use super::tick::TAKEOVER_DELAY;
 use crate::message::Message;
@@ -138,6 +139,9 @@ impl BrokerState {
         inlet.has_all_retained = (inlet.has_all_retained || parcels.kept_all) && !inlet.wants_retained;
         inlet.is_replaying = parcels.more && parcels.messages.last().is_some_and(|last| last.late);
         inlet.is_stopping = parcels.stops;
+        if !parcels.more {
+            inlet.flushed = parcels.heard;
+        }
         let heard = inlet.awaited.confirm(parcels.heard);
         self.settle_all(heard);
         if lost > 0 {
@@ -207,6 +211,23 @@ impl BrokerState {
         changes
             .iter()
             .all(|(node, number)| self.inlets.get(node).is_none_or(|inlet| is_heard(inlet, *number)))
+    }
+
+    /// Sends each other broker an empty change of filters. Its confirmation follows the messages that are on their way here.
+    pub(super) fn flush_inlets(&mut self) -> Changes {
+        for inlet in self.inlets.values_mut() {
+            (inlet.number, inlet.is_due) = (inlet.number + 1, true);
+            inlet.wake.notify_one();
+        }
+        self.changes()
+    }
+
+    /// The processes of the reachable brokers whose messages from before a flush may still be on their way.
+    pub(crate) fn unflushed(&self, flush: &[(u64, u64)]) -> Vec<u64> {
+        let lagging = flush.iter().filter_map(|(node, number)| {
+            self.inlets.get(node).filter(|inlet| inlet.is_heard && inlet.flushed < *number)
+        });
+        lagging.map(|inlet| inlet.process).collect()
     }
 
     /// The processes that may have published something that this broker does not have.

@@ -326,3 +326,19 @@ fn copies_catch_up() {
     assert!(is_present);
     assert_eq!((back.messages(&mut mesh, true).len(), back.lost), (4, 0));
 }
+
+/// A message is published while the session is on its way to a new keeper, which has not subscribed yet.
+#[test]
+fn published_before_the_keeper_subscribes() {
+    let mut mesh = Mesh::new(3);
+    let ((publisher, _), now) = (mesh.connect(1, "publisher", 0), mesh.now);
+    mesh.connect(1, "x", 60).0.subscribe(&mut mesh, "t", Qos::Least);
+    mesh.crash(&[2]);
+    let keep = mesh.at(1).pending_copies(now).remove(&3).unwrap();
+    publisher.publish(&mut mesh, "t", "0", false);
+    let (answer, _) = mesh.at(3).keep(&keep, now);
+    mesh.at(1).finish_copying(3, &keep, Some(&answer), now);
+    mesh.settle();
+    mesh.crash(&[1]);
+    assert_eq!(mesh.connect(3, "x", 60).0.messages(&mut mesh, true), texts(0..1));
+}

@@ -144,6 +144,36 @@ fn moved_in_part() {
     }
 }
 
+/// A message of the new broker, or of a third one, is still on its way to the former broker when both claims have arrived there.
+#[test]
+fn a_claim_overtakes_a_message() {
+    for source in [2, 3] {
+        let mut mesh = Mesh::new(3);
+        let (publisher, _) = mesh.connect(source, "publisher", 0);
+        mesh.connect(3, "neighbour", 0).0.subscribe(&mut mesh, "t", Qos::Least);
+        mesh.connect(1, "x", 60).0.subscribe(&mut mesh, "t", Qos::Least);
+        let (claim, now) =
+            (v1::ClaimSession { client: "x".to_owned(), node: 3, ..Default::default() }, mesh.now);
+        let first = mesh.at(1).answer_claim(&claim, now).unwrap();
+        publisher.publish(&mut mesh, "t", "0", false);
+        mesh.pass(3, 2);
+        let changes = mesh.at(3).adopt(&first, now).unwrap();
+        assert!(mesh.at(3).has_heard(&changes));
+        publisher.publish(&mut mesh, "t", "1", false);
+        mesh.pass(3, 2);
+        mesh.copy();
+
+        let flush = mesh.at(1).flush_for_claim(&claim);
+        assert_eq!(mesh.at(1).unflushed(&flush), [1002, 1003]);
+        assert!(mesh.pass(1, 2) && mesh.pass(1, 3) && mesh.at(1).unflushed(&flush).is_empty());
+        let last = mesh.at(1).answer_claim(&claim, now).unwrap();
+        mesh.at(3).complete(&[first], &[last], now);
+        let by = mesh.at(3).open(open_request("x", 60, 20), now).unwrap().by;
+        let mut moved = Client { node: 3, by, taken: Outgoing::default(), lost: 0 };
+        assert_eq!((moved.messages(&mut mesh, true), moved.lost), (texts(0..2), 0));
+    }
+}
+
 /// A retained message overtakes those that wait. A client that has acknowledged only that one gets all others at another broker.
 #[test]
 fn overtaken() {
