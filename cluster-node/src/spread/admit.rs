@@ -3,9 +3,10 @@
 //! # What it does not guarantee
 //! - Concurrent uploads do not see each other. Each node keeps its own limit when it is asked to confirm.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use gossamer_proto::placement::for_uploads;
+use gossamer_proto::placement::{SHARDS, for_uploads};
 use gossamer_proto::size;
 use gossamer_proto::v1::{Code, Failure, Retained};
 use tokio::time::Instant;
@@ -17,6 +18,14 @@ const REFUSAL_TTL: Duration = Duration::from_millis(500);
 /// How long an upload counts as waiting, and what undo could release as known.
 const DEMAND_MEMORY: Duration = Duration::from_secs(5);
 
+/// The new bulk chunks of a file.
+#[derive(Default)]
+pub(crate) struct Upload {
+    pub(crate) bytes: u64,
+    /// The nodes that have refused it for lack of room, each with the bytes that it has to take.
+    pub(crate) refused_parts: BTreeMap<u64, u64>,
+}
+
 /// What is remembered of uploads that did not fit.
 #[derive(Default)]
 pub(super) struct Demand {
@@ -24,34 +33,33 @@ pub(super) struct Demand {
     counted: Option<(Instant, u64)>,
     /// What undo could release, when, and with which counters.
     releasable: Option<(u64, Instant, Retained)>,
-    /// The largest upload that waits for undo, and when it last asked.
-    waiting: Option<(u64, Instant)>,
+    /// Of the uploads that wait for undo, the one that lacks most.
+    waiting: Option<Upload>,
+    /// When the last one was told to wait.
+    promised_at: Option<Instant>,
 }
 
 impl Demand {
-    fn waiting_bytes(&self) -> Option<u64> {
-        self.waiting.filter(|(_, at)| at.elapsed() < DEMAND_MEMORY).map(|(bytes, _)| bytes)
+    fn is_recent(&self) -> bool {
+        self.promised_at.is_some_and(|at| at.elapsed() < DEMAND_MEMORY)
     }
 }
 
 impl Spread {
     /// Checks that the cluster can take so many bytes of new bulk chunks.
     pub(crate) async fn admit(&self, bytes: u64) -> Result<(), Failure> {
-        if self.lacking_for(bytes) == 0 {
+        let upload = Upload { bytes, ..Upload::default() };
+        if self.lacking_for(&upload) == 0 {
             return Ok(());
         }
         let mut demand = self.demand.lock().await;
         self.recount(&mut demand).await;
-        let lacking = self.lacking_for(bytes);
+        let lacking = self.lacking_for(&upload);
         if lacking == 0 {
             return Ok(());
         }
         if lacking <= self.releasable(&mut demand).await {
-            if demand.waiting_bytes() <= Some(bytes) {
-                demand.waiting = Some((bytes, Instant::now()));
-            }
-            let why = "the cluster is full, but undo is giving way, so there will be room soon";
-            return Err(Failure::new(Code::Full, why).retry_after(REFUSAL_TTL.as_millis() as u64));
+            return Err(self.promise_room(&mut demand, upload));
         }
         let placement = self.copies.catalogue.placement();
         let why = format!(
@@ -64,23 +72,52 @@ impl Spread {
         Err(Failure::new(Code::NoSpace, why))
     }
 
+    /// Lets undo give way for an upload that fits into the cluster, but not on the nodes that it needs. Returns the answer that makes
+    /// its client wait, or `None` if undo cannot help.
+    pub(crate) async fn make_room(&self, upload: Upload) -> Option<Failure> {
+        let mut demand = self.demand.lock().await;
+        self.recount(&mut demand).await;
+        let lacking = self.lacking_for(&upload);
+        if lacking == 0 {
+            // The nodes may have refused just before undo gave way.
+            return demand.is_recent().then(room_is_coming);
+        }
+        (lacking <= self.releasable(&mut demand).await).then(|| self.promise_room(&mut demand, upload))
+    }
+
     /// Returns the bytes that undo has to release for an upload that waits.
     pub(crate) async fn lacking_bytes(&self) -> u64 {
         let mut demand = self.demand.lock().await;
-        let Some(bytes) = demand.waiting_bytes() else { return 0 };
         // The upload has to ask again. Once it is stored, it must not ask for its size a second time.
-        demand.waiting = None;
+        let Some(upload) = demand.waiting.take().filter(|_| demand.is_recent()) else { return 0 };
         self.recount(&mut demand).await;
-        self.lacking_for(bytes)
+        self.lacking_for(&upload)
     }
 
-    fn lacking_for(&self, bytes: u64) -> u64 {
+    fn promise_room(&self, demand: &mut Demand, upload: Upload) -> Failure {
+        let earlier = demand.waiting.take().filter(|_| demand.is_recent());
+        demand.waiting = earlier.into_iter().chain([upload]).max_by_key(|upload| self.lacking_for(upload));
+        demand.promised_at = Some(Instant::now());
+        room_is_coming()
+    }
+
+    /// The bytes of files that have to go so that the upload fits.
+    fn lacking_for(&self, upload: &Upload) -> u64 {
         let placement = self.copies.catalogue.placement();
-        if bytes == 0 || !placement.is_spread() {
+        if upload.bytes == 0 || !placement.is_spread() {
             return 0;
         }
-        (self.census().used_bytes.unwrap_or(0) + bytes)
-            .saturating_sub(for_uploads(placement.capacity_bytes()))
+        let census = self.census();
+        let in_total = (census.used_bytes.unwrap_or(0) + upload.bytes)
+            .saturating_sub(for_uploads(placement.capacity_bytes()));
+        let on_nodes = upload.refused_parts.iter().filter_map(|(node, part)| {
+            let (share, shards) = (census.share(*node)?, *placement.shard_counts().get(node)?);
+            let lacking = (share.assigned_bytes + share.surplus_bytes + part)
+                .saturating_sub(for_uploads(share.space_bytes));
+            // Of what is released, a node gains only what lies in its shards.
+            lacking.saturating_mul(SHARDS as u64).checked_div(shards as u64)
+        });
+        on_nodes.fold(in_total, u64::max)
     }
 
     /// Files may just have been deleted. If the census fails, the former one stays.
@@ -106,4 +143,9 @@ impl Spread {
             .insert((measured.map_or(0, |releasable| releasable.bytes()), Instant::now(), retained))
             .0
     }
+}
+
+fn room_is_coming() -> Failure {
+    let why = "the cluster is full, but undo is giving way, so there will be room soon";
+    Failure::new(Code::Full, why).retry_after(REFUSAL_TTL.as_millis() as u64)
 }

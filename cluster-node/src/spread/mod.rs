@@ -20,6 +20,7 @@ use gossamer_world::Blocking;
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
 
+pub(crate) use self::admit::Upload;
 pub(crate) use self::census::Census;
 use crate::net::peers::Peers;
 use crate::raft;

@@ -220,6 +220,21 @@ fn a_full_cluster() {
     cluster.same("g");
 }
 
+/// A file fits into the cluster, but not on the two machines that are left.
+#[test]
+fn undo_gives_way_on_full_machines() {
+    let Some(lab) = Lab::start(4) else { return };
+    let cluster = Spread::start(&lab, &["--space 60MiB"; 3]);
+    cluster.sh("g config set copies 2 --yes").ok();
+    cluster.put(20);
+    cluster.settles(3, 2 * 20 * FILE_MIB);
+    cluster.kill(&["h4"]);
+    cluster.refuses(22, "is full");
+    cluster.sh("g rm big/1? big/[1-9]; rm big/1? big/[1-9]; g put huge other/huge --timeout 100s").ok();
+    cluster.sh("g cat other/huge | cmp - huge").ok();
+    cluster.same("g");
+}
+
 /// Its hash list is on every machine, and its content is not.
 #[test]
 fn a_file_of_over_a_gibibyte() {

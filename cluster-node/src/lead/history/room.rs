@@ -67,7 +67,7 @@ async fn lacking(lead: &Lead, released_index: u64) -> Option<u64> {
         return None;
     }
     if lead.catalogue.placement().is_spread() {
-        // A full node has substitutes, so only the leader and the cluster as a whole count.
+        // A full node has substitutes, so only the leader counts, and uploads that have found none.
         return Some(
             Box::pin(lead.spread.lacking_bytes())
                 .await

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 
 use gossamer_proto::hash::Hash;
-use gossamer_proto::limits::{HAVE_HASHES, SEAL_PAUSE};
+use gossamer_proto::limits::{CHUNK_BYTES, HAVE_HASHES, SEAL_PAUSE};
 use gossamer_proto::placement::{Shard, Shards};
 use tokio::time::sleep;
 
@@ -33,8 +33,16 @@ pub(super) struct Stock {
     pub(super) counts: BTreeMap<Shard, u64>,
     /// The number of chunks in the whole content.
     pub(super) length: u64,
-    /// The number of different chunks that no record names yet.
-    pub(super) unnamed: u64,
+    /// Like `counts`, for the chunks that no record names yet.
+    pub(super) unnamed: BTreeMap<Shard, u64>,
+}
+
+impl Stock {
+    /// The most that the unnamed chunks of some shards may take.
+    pub(super) fn unnamed_bytes(&self, is_counted: impl Fn(Shard) -> bool) -> u64 {
+        let counted = self.unnamed.iter().filter(|(shard, _)| is_counted(**shard));
+        counted.map(|(_, count)| count * CHUNK_BYTES as u64).sum()
+    }
 }
 
 impl Content {
@@ -97,7 +105,9 @@ impl Content {
             stock.missing.extend(chunks.pin(step)?);
             for hash in step {
                 *stock.counts.entry(Shard::of(hash)).or_default() += 1;
-                stock.unnamed += u64::from(!chunks.is_referenced(hash)?);
+                if !chunks.is_referenced(hash)? {
+                    *stock.unnamed.entry(Shard::of(hash)).or_default() += 1;
+                }
             }
         }
         Ok(())

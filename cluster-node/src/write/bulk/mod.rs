@@ -28,6 +28,7 @@ use self::tally::{Fitness, Tally};
 use super::answer::{self, FREEING_RETRY_MS, Stop};
 use super::commit::{Sealed, pin_failed, seal_on_voters};
 use super::seal::Seal;
+use crate::spread::Upload;
 
 /// A node that misses heartbeats for this long gets a substitute.
 const SUBSTITUTE_AFTER: Duration = Duration::from_secs(1);
@@ -51,11 +52,11 @@ pub(super) async fn seal(
     }
     let content = Content { hashes: hashes.to_vec(), depth: seal.depth, shards: Shards::ALL };
     let bulk =
-        BulkSeal { seal: &seal, placement, quorum: Quorum::new(placement, &seal.view.voters), content };
+        BulkSeal { seal: &seal, placement, quorum: Quorum::new(placement, &seal.view.voters), content, size };
     let late = |_| answer::unavailable("too few nodes confirmed the chunks in time");
     tokio::select! {
         biased;
-        sealed = timeout_at(seal.deadline, Box::pin(bulk.run(size, number))) => sealed.map_err(late)?,
+        sealed = timeout_at(seal.deadline, Box::pin(bulk.run(number))) => sealed.map_err(late)?,
         Err(error) = bulk.content.keep(seal.context) => Err(pin_failed(error)),
     }
 }
@@ -65,22 +66,23 @@ struct BulkSeal<'a> {
     placement: &'a Placement,
     quorum: Quorum<'a>,
     content: Content,
+    size: u64,
 }
 
 impl BulkSeal<'_> {
-    async fn run(&self, size: u64, number: u64) -> Result<Sealed, Stop> {
+    async fn run(&self, number: u64) -> Result<Sealed, Stop> {
         let config = &self.seal.context.config;
         let stock = self.content.secure(self.seal.context).await.map_err(pin_failed)?;
         if !stock.missing_lists.is_empty() {
             return Ok(Sealed::Overtaken);
         }
-        if stock.length != content_chunks(size) {
+        if stock.length != content_chunks(self.size) {
             return Err(answer::invalid(format!("the hash lists name {} chunks", stock.length)));
         }
         if let Some(gone) = self.nowhere(stock.missing.iter().copied().collect()).await? {
             return Ok(Sealed::Lacking(gone));
         }
-        config.spread.admit(size.min(stock.unnamed * CHUNK_BYTES as u64)).await.map_err(answer::failed)?;
+        config.spread.admit(self.size.min(stock.unnamed_bytes(|_| true))).await.map_err(answer::failed)?;
 
         let census = config.spread.census();
         let fitness = |node| Fitness {
@@ -89,7 +91,7 @@ impl BulkSeal<'_> {
         };
         let mut tally = Tally::new(&self.quorum, &stock.counts, fitness);
         let own_refusal = self.count_leader(&stock, &mut tally).err();
-        self.collect(tally, own_refusal, number.min(stock.collect_number)).await
+        self.collect(&stock, tally, own_refusal, number.min(stock.collect_number)).await
     }
 
     /// Returns some of these chunks that no node has, if there are any.
@@ -115,7 +117,7 @@ impl BulkSeal<'_> {
         let passing = others.iter().map(|shard| stock.counts[shard] * CHUNK_BYTES as u64).sum::<u64>()
             + chunks.surplus_bytes();
         for (shards, passing) in [(own, passing), (others, 0)] {
-            if stock.unnamed > 0 {
+            if !stock.unnamed.is_empty() {
                 chunks.takes_bulk(0, passing).map_err(confirm::no_room)?;
             }
             tally.confirm(leader, &shards);
@@ -126,6 +128,7 @@ impl BulkSeal<'_> {
     /// Asks nodes until every shard has its quorum. A node that fails is asked again and again, beside its substitutes.
     async fn collect(
         &self,
+        stock: &Stock,
         mut tally: Tally<'_>,
         own_refusal: Option<Failure>,
         mut number: u64,
@@ -145,7 +148,8 @@ impl BulkSeal<'_> {
             if !step.is_stuck {
                 hopeful_at = Instant::now();
             } else if are_all_full || hopeful_at.elapsed() > STUCK_TIMEOUT {
-                return Err(self.refusal(&doubtful, &failures));
+                let promise = Box::pin(self.make_room(stock, &doubtful, &failures)).await;
+                return Err(promise.map_or_else(|| self.refusal(&doubtful, &failures), answer::failed));
             }
             asks.extend(step.asks.into_iter().map(|(node, shards)| self.ask(node, shards, Duration::ZERO)));
             let (node, shards, answer) = match timeout(SEAL_PAUSE, asks.next()).await {
@@ -215,6 +219,34 @@ impl BulkSeal<'_> {
             false => context.config.spread.ask(node, request).await,
         };
         (node, shards, answer)
+    }
+
+    /// Lets undo give way if only the room on some nodes is missing for a quorum. Returns the answer that makes the client wait for that.
+    async fn make_room(
+        &self,
+        stock: &Stock,
+        doubtful: &BTreeSet<u64>,
+        failures: &BTreeMap<u64, Failure>,
+    ) -> Option<Failure> {
+        let (full, absent): (Vec<u64>, Vec<u64>) =
+            doubtful.iter().partition(|node| failures.get(node).is_some_and(is_lack_of_room));
+        let present = |mut nodes: Vec<u64>| {
+            nodes.retain(|node| !absent.contains(node));
+            nodes
+        };
+        let is_freeing = failures.values().any(|failure| failure.code() == Code::Full);
+        if is_freeing || full.is_empty() || self.quorum.lacking(&present(self.quorum.candidates())) > 0 {
+            return None;
+        }
+        let part = |node: u64| {
+            stock.unnamed_bytes(|shard| {
+                let assignees = present(self.quorum.assignees(shard));
+                assignees.contains(&node) || self.quorum.lacking(&assignees) > 0
+            })
+        };
+        let refused_parts = full.into_iter().map(|node| (node, part(node))).collect();
+        let upload = Upload { bytes: self.size.min(stock.unnamed_bytes(|_| true)), refused_parts };
+        self.seal.context.config.spread.make_room(upload).await
     }
 
     fn refusal(&self, doubtful: &BTreeSet<u64>, failures: &BTreeMap<u64, Failure>) -> Stop {
