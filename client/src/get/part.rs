@@ -41,6 +41,8 @@ pub(super) struct Part<'a> {
     is_fair: bool,
     /// Whether the current chunk has failed before.
     has_chunk_failed: bool,
+    /// Whether the file was found replaced while no node offered the current chunk.
+    is_last_attempt: bool,
 }
 
 impl<'a> Part<'a> {
@@ -71,6 +73,7 @@ impl<'a> Part<'a> {
             nodes,
             is_fair,
             has_chunk_failed,
+            is_last_attempt: false,
         }
     }
 
@@ -116,8 +119,7 @@ impl<'a> Part<'a> {
                     },
                     Err(failure) => {
                         if !self.is_fair && self.exclude.is_empty() {
-                            // All nodes were asked, and none has the chunks.
-                            self.check_version().await?;
+                            self.check_after_asking_all().await?;
                         }
                         // No other node is available, and those that failed may have recovered.
                         self.exclude.clear();
@@ -194,7 +196,7 @@ impl<'a> Part<'a> {
                 guard = self.nodes.begin(serving.node);
             }
             self.budget.note_progress();
-            (self.done, self.has_chunk_failed) = (self.done + 1, false);
+            (self.done, self.has_chunk_failed, self.is_last_attempt) = (self.done + 1, false, false);
             // If the receiver is gone, the read has failed and is being dropped.
             let _ = out.send((self.offset + at as u64, bytes)).await;
         }
@@ -220,6 +222,22 @@ impl<'a> Part<'a> {
         }
         self.client.0.pace.note_no_gain();
         None
+    }
+
+    /// No node has offered the chunks: they are gone, or the cluster was down. The check outlasts an outage, so a replaced version gets
+    /// one more attempt after it.
+    async fn check_after_asking_all(&mut self) -> Result<(), Interruption> {
+        if self.is_last_attempt {
+            return Err(Interruption::Replaced { written: false });
+        }
+        match self.check_version().await {
+            Err(Interruption::Replaced { .. }) => {
+                self.is_last_attempt = true;
+                self.budget.note_progress();
+                Ok(())
+            }
+            checked => checked,
+        }
     }
 
     /// Checks that the file still has this version. If not, its chunks may be gone, and there is nothing to wait for.

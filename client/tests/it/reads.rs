@@ -142,3 +142,23 @@ async fn replaced() {
     assert!(bytes[1 << 20..].starts_with(&rest));
     assert!(matches!(get.await.unwrap().unwrap_err(), GetError::Replaced(_)));
 }
+
+/// A replaced version whose chunks are still there is read to its end, although no node has answered for a while.
+#[tokio::test(flavor = "multi_thread")]
+async fn replaced_before_an_outage() {
+    let fake = Fake::start().await;
+    let (client, bytes) = (fake.client(), content(100 << 20));
+    client.put_bytes("a", bytes.clone(), PutOptions::default()).await.unwrap();
+    let (writer, mut reader) = tokio::io::duplex(1 << 20);
+    let get = async { client.get("a", &mut StreamSink::new(writer), &Silent).await.unwrap() };
+    let mut got = vec![0; bytes.len()];
+    let read = async {
+        let (first, rest) = got.split_at_mut(1 << 20);
+        tokio::io::AsyncReadExt::read_exact(&mut reader, first).await.unwrap();
+        client.put_bytes("a", content(5), PutOptions::default()).await.unwrap();
+        fake.state().is_down = true;
+        tokio::io::AsyncReadExt::read_exact(&mut reader, rest).await.unwrap();
+    };
+    tokio::join!(get, read);
+    assert!(got == bytes && !fake.state().is_down);
+}

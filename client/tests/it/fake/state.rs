@@ -50,6 +50,8 @@ pub(crate) struct ClusterState {
     pub(crate) cut_reads: bool,
     /// This node never answers a read of chunks.
     pub(crate) stands_still: Option<u64>,
+    /// No node offers chunks until a name has been looked up.
+    pub(crate) is_down: bool,
     /// At the next read of chunks, the file has been replaced by this content, and its chunks have been
     /// collected.
     pub(crate) replace: Option<(String, Bytes)>,
@@ -171,7 +173,10 @@ impl ClusterState {
                 outcome::Kind::Deleted(v1::Deleted { version: record.version, ..Default::default() })
             }
             task::Kind::Mark(_) => outcome::Kind::Marked(v1::Marked { index: self.version }),
-            task::Kind::Read(read) => return self.find(&read),
+            task::Kind::Read(read) => {
+                self.is_down = false;
+                return self.find(&read);
+            }
             task::Kind::List(list) => return Ok((self.list(&list), 1)),
             task::Kind::ReadMany(many) => {
                 let read = |name| v1::Read { name, ..Default::default() };
@@ -182,6 +187,7 @@ impl ClusterState {
                 });
                 return Ok((outcome::Kind::FoundMany(v1::FoundMany { found: found.collect() }), 1));
             }
+            task::Kind::Serve(_) if self.is_down => return Err(Failure::new(Code::Unavailable, "no node")),
             task::Kind::Serve(serve) => {
                 let node = self.node(&request.exclude)?;
                 let hashes = Hash::list(&serve.hashes).unwrap();
