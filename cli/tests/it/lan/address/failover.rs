@@ -30,7 +30,7 @@ impl Fault {
             Fault::Kill => _ = lab.call(&["kill", host]),
             Fault::Pause => _ = lab.call(&["pause", host]),
             Fault::Partition => {
-                for other in MACHINES.iter().filter(|other| **other != host) {
+                for other in all_but(host) {
                     let from = other.replace('h', "10.1.0.");
                     lab.run(host, &["iptables", "-A", "INPUT", "-p", "tcp", "-s", &from, "-j", "DROP"]).ok();
                 }
@@ -46,6 +46,10 @@ impl Fault {
             Fault::Partition => _ = lab.run(host, &["iptables", "-F", "INPUT"]).ok(),
         }
     }
+}
+
+fn all_but(host: &str) -> Vec<&'static str> {
+    MACHINES.into_iter().filter(|other| *other != host).collect()
 }
 
 fn cluster(lab: &Lab) -> Laptop<'_> {
@@ -74,7 +78,7 @@ fn owner(laptop: &Laptop<'_>, host: &str, among: &[&'static str]) -> &'static st
 fn moves(laptop: &Laptop<'_>, hosts: &[&str], faults: &[Fault], limit: Duration) {
     for fault in faults {
         let former = owner(laptop, hosts[0], &MACHINES);
-        let others: Vec<&str> = MACHINES.into_iter().filter(|other| *other != former).collect();
+        let others = all_but(former);
         fault.begin(laptop.lab, former);
         let began = Instant::now();
         let owners =
@@ -134,6 +138,48 @@ fn every_fault() {
     laptop.sh("gossamer config set address fd00:1::4").fails(6, "in use by the device");
     laptop.sh(&format!("gossamer config set address {FLOATING},fd00:1::50")).ok();
     moves(&laptop, &[FLOATING, "[fd00:1::50]"], &Fault::ALL, ADDRESS_LIMIT);
+}
+
+/// An owner that comes back takes the name again only if it has no successor.
+#[test]
+fn owner_comes_back() {
+    if lacks(&[Need::LongRun, Need::Program("tcpdump")]) {
+        return;
+    }
+    let Some(lab) = lab() else { return };
+    let responses = "udp src port 5353 and udp[10] & 0x80 != 0";
+    lab.spawn(LAPTOP, "mdns", &["tcpdump", "-i", "eth0", "--immediate-mode", "-lnvvv", responses], &[]);
+    let answers_of = |host: &str| {
+        lab.log(LAPTOP, "mdns").matches(&format!("[10s] A {}", host.replace('h', "10.1.0."))).count()
+    };
+    let laptop = cluster(&lab);
+    let mut current = owner(&laptop, "lab.local", &MACHINES);
+    let leads_only_to = |host: &str, fault: Option<Fault>| {
+        let lookups = "for _ in $(seq 40); do getent ahostsv4 lab.local || echo none; sleep 0.1; done";
+        let found = laptop.sh(&format!("{lookups} | cut -d' ' -f1 | sort -u")).ok().text();
+        assert_eq!(found.trim(), host.replace('h', "10.1.0."), "{fault:?}");
+    };
+    leads_only_to(current, None);
+    for fault in [Fault::Pause, Fault::Cable].repeat(2) {
+        let former = current;
+        fault.begin(&lab, former);
+        current = owner(&laptop, "lab.local", &all_but(former));
+        let before = answers_of(former);
+        assert!(before > 0);
+        fault.end(&lab, former);
+        leads_only_to(current, Some(fault));
+        assert_eq!(answers_of(former), before, "{fault:?}");
+    }
+    for other in all_but(current) {
+        Fault::Kill.begin(&lab, other);
+    }
+    for fault in [Fault::Pause, Fault::Cable] {
+        fault.begin(&lab, current);
+        laptop.until("! getent ahostsv4 lab.local");
+        fault.end(&lab, current);
+        laptop.until("getent ahostsv4 lab.local");
+        leads_only_to(current, Some(fault));
+    }
 }
 
 /// `aws s3 sync`, `restic backup` and `mosquitto_sub` get through a pulled cable by their own retries.

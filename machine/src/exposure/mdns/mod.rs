@@ -4,9 +4,13 @@
 //! # Invariants
 //! - A name that a stranger has is neither taken nor changed: people and certificates rely on it. So a lookup replaces the probing of
 //!   RFC 6762, which renames.
+//! - An owner that was without network, or whose `lease` has expired, looks for a successor before it answers again.
 //!
 //! # What it does not guarantee
-//! - That a former owner is silent when it comes back. It cannot tell its absence from an outage until it hears the leader or its successor.
+//! - That a former owner is silent after an absence that it cannot notice, such as a cut behind its switch. It takes that for an outage
+//!   until it hears the leader or its successor.
+
+mod lease;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -19,6 +23,7 @@ use gossamer_world::alerts::About;
 use mdns_sd::{HostnameResolutionEvent, ScopedIp, ServiceDaemon, ServiceInfo};
 use tokio::time::{Instant, sleep, timeout_at};
 
+use self::lease::Lease;
 use super::warning::Warning;
 use super::{Context, Ownership, TICK};
 
@@ -53,6 +58,7 @@ pub(super) async fn run(context: Arc<Context>) {
     let mut changes = context.changes();
     let mut responder = Responder {
         answered: Vec::new(),
+        lease: None,
         warning: Warning::new(&context.world, About::Address),
         context: &context,
     };
@@ -113,8 +119,9 @@ impl Offer {
         (!names.is_empty()).then_some(Offer { names, addresses, services })
     }
 
-    fn publish(&self, names: &[String]) -> mdns_sd::Result<Daemon> {
+    fn publish(&self, names: &[String], lease: &Lease) -> mdns_sd::Result<Daemon> {
         let daemon = Daemon(ServiceDaemon::new()?);
+        lease.limit(&daemon.0)?;
         for name in names {
             for (kind, port) in &self.services {
                 let instance = name.split('.').next().unwrap_or(name);
@@ -133,6 +140,8 @@ struct Responder<'a> {
     context: &'a Context,
     /// The names that this machine has found free, and has not given up since.
     answered: Vec<String>,
+    /// `None` while this machine has no network.
+    lease: Option<Lease>,
     warning: Warning,
 }
 
@@ -140,21 +149,44 @@ impl Responder<'_> {
     async fn answer(&mut self, offer: &Offer) -> mdns_sd::Result<std::convert::Infallible> {
         self.answered.retain(|name| offer.names.contains(name));
         loop {
-            let published = self.answered.clone();
-            let _daemon = (!published.is_empty() && !offer.addresses.is_empty())
-                .then(|| offer.publish(&published))
-                .transpose()?;
-            loop {
-                let others = look_up(&offer.names).await?;
-                let is_alone = self.judge(others);
-                if self.answered != published {
-                    break;
-                }
-                let due = Instant::now() + QUIET_INTERVAL;
-                sleep(WATCHFUL_INTERVAL).await;
-                while is_alone && self.context.ownership() == Ownership::Confirmed && Instant::now() < due {
-                    sleep(TICK).await;
-                }
+            if offer.addresses.is_empty() {
+                self.lease = None;
+                self.watch(offer).await?;
+                continue;
+            }
+            if !self.answered.is_empty() && self.may_have_successor() {
+                let others = look_up(&self.answered).await?;
+                self.answered.retain(|name| others.get(name).is_none_or(BTreeSet::is_empty));
+            }
+            let lease = self.lease.insert(Lease::new()).clone();
+            let _daemon =
+                (!self.answered.is_empty()).then(|| offer.publish(&self.answered, &lease)).transpose()?;
+            tokio::select! {
+                biased;
+                () = lease.keep_renewing() => {}
+                watched = self.watch(offer) => watched?,
+            }
+        }
+    }
+
+    fn may_have_successor(&self) -> bool {
+        // After an absence, a confirmation may be one that has waited on its way.
+        self.lease.as_ref().is_none_or(Lease::has_expired) || self.context.ownership() != Ownership::Confirmed
+    }
+
+    /// Looks for other hosts with the names, until there is a name to take or to give up.
+    async fn watch(&mut self, offer: &Offer) -> mdns_sd::Result<()> {
+        let before = self.answered.clone();
+        loop {
+            let others = look_up(&offer.names).await?;
+            let is_alone = self.judge(others);
+            if self.answered != before {
+                return Ok(());
+            }
+            let due = Instant::now() + QUIET_INTERVAL;
+            sleep(WATCHFUL_INTERVAL).await;
+            while is_alone && self.context.ownership() == Ownership::Confirmed && Instant::now() < due {
+                sleep(TICK).await;
             }
         }
     }
