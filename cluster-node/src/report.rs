@@ -252,6 +252,7 @@ impl Sources {
         let host = control_addr.rsplit_once(':').map_or("", |(host, _)| host);
         let mqtt_addr = self.broker.as_ref().and_then(|broker| broker.address(host)).unwrap_or_default();
         let access = self.catalogue.access();
+        let has_rows = access.is_some();
         let backups =
             access.as_ref().filter(|_| view.voters.contains(&view.id)).map(|access| access.backups.clone());
         let outlook = self.chunks.outlook();
@@ -278,11 +279,11 @@ impl Sources {
             chunk_disks: self.disks.reports(),
             freeing_bytes: outlook.freeing_bytes,
             needs_collect: outlook.needs_collect || self.chunks.bulk_space().needs_collect,
-            share: (level >= level::PLACEMENT).then(|| self.spread.share()),
+            share: (has_rows && level >= level::PLACEMENT).then(|| self.spread.share()),
             spread: self.spread.summary().filter(|_| view.leading),
             releasable_bytes: self.chunks.releasable_bytes(),
             lacking_bytes: self.chunks.shortfall().lacking_bytes,
-            history: (level >= level::HISTORY).then(|| self.history(cached.reach)),
+            history: (has_rows && level >= level::HISTORY).then(|| self.history(cached.reach)),
             reads_served: self.served.load(Ordering::Relaxed),
             writes_served: self.led.load(Ordering::Relaxed),
             files: self.catalogue.file_count(),

@@ -134,10 +134,11 @@ impl Cluster for Topics {
     fn others(&self) -> BTreeSet<u64> {
         // After a start, addresses are known only of nodes that run. The catalogue may still lack the last entries of the log.
         let mut all: BTreeSet<u64> = self.peers.all().into_iter().map(|(node, _)| node).collect();
-        all.extend(self.catalogue.access().iter().flat_map(|access| access.keys.keys()));
+        let access = self.catalogue.last_known_access().unwrap_or_default();
+        all.extend(access.keys.keys());
         let view = self.raft.view().borrow().clone();
         all.extend(view.voters.iter().chain(&view.replicas));
-        all.retain(|node| *node != self.node() && !self.catalogue.has_removed(*node));
+        all.retain(|node| *node != self.node() && !access.removed.contains(node));
         all
     }
 
@@ -187,7 +188,7 @@ impl Cluster for Topics {
         if by == GUESTS {
             return self.open();
         }
-        let access = self.catalogue.access()?;
+        let access = self.catalogue.last_known_access()?;
         let key = access.clients.keys.get(&by)?;
         Some(key.grants.iter().map(|(scope, rights)| (scope.clone(), *rights)).collect())
     }
@@ -196,7 +197,7 @@ impl Cluster for Topics {
         if by == MEMBER {
             return Some(RelayKey { name: String::new(), is_listed: true });
         }
-        let name = self.catalogue.access()?.clients.keys.get(&by)?.record.name.clone();
+        let name = self.catalogue.last_known_access()?.clients.keys.get(&by)?.record.name.clone();
         let is_listed = self.catalogue.text(TextSetting::Relays).split(',').any(|listed| listed == name);
         Some(RelayKey { name, is_listed })
     }

@@ -41,7 +41,8 @@ struct Measured {
 }
 
 fn check(catalogue: &Catalogue, chunks: &Chunks, mut last: Measured) -> Result<Measured, ChunkError> {
-    if catalogue.level() < level::HISTORY {
+    let is_being_replaced = catalogue.access().is_none();
+    if is_being_replaced || catalogue.level() < level::HISTORY {
         return Ok(last);
     }
     let (retained, began) = (catalogue.retained(), Instant::now());

@@ -183,6 +183,12 @@ impl Catalogue {
         self.head().access.clone()
     }
 
+    /// Returns [`Catalogue::access`] or, while the rows are being replaced, what it was before. Connections that last go by this.
+    pub fn last_known_access(&self) -> Option<Arc<Access>> {
+        let head = self.head();
+        head.access.as_ref().or(head.former_access.as_ref()).cloned()
+    }
+
     /// Returns whether a node was removed, as far as the log has been applied. False while the rows are being replaced.
     pub fn has_removed(&self, node: u64) -> bool {
         self.access().is_some_and(|access| access.removed.contains(&node))

@@ -14,6 +14,7 @@ use super::apply::draft::Head;
 use super::apply::references;
 use super::digest::Digest;
 use super::mounts::Sessions;
+use super::rows::globals::Globals;
 use super::rows::{REPLICATED_RANGE, file, globals, old, placement, setting, snapshot, state};
 use crate::kv::backend::{BackendError, after};
 use crate::kv::transaction::Transaction;
@@ -49,7 +50,7 @@ impl Catalogue {
         let mut whole = self.whole.write().unwrap_or_else(PoisonError::into_inner);
         *whole = false;
         self.remove_all()?;
-        self.set_head(Arc::default());
+        self.set_head(Arc::new(self.interim_head()));
         let found = self.write_all(rows)?;
         if digest.is_some_and(|digest| found.to_bytes() != digest) {
             return Err(
@@ -59,6 +60,18 @@ impl Catalogue {
         self.finish_replacement(applied, found)?;
         *whole = true;
         Ok(())
+    }
+
+    /// Describes no rows. The machine goes on serving meanwhile, so level and settings must not fall back to those of a new cluster.
+    fn interim_head(&self) -> Head {
+        let former = self.head();
+        let Globals { raised_to, founded_at, .. } = former.globals;
+        Head {
+            globals: Globals { raised_to, founded_at, ..Globals::default() },
+            settings: former.settings.clone(),
+            former_access: self.last_known_access(),
+            ..Head::default()
+        }
     }
 
     fn remove_all(&self) -> Result<(), BackendError> {

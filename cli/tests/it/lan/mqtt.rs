@@ -257,3 +257,45 @@ fn one_machine_at_a_time() {
         assert_eq!(BTreeSet::from_iter(got.lines()), MACHINES.into(), "the session from {name}");
     }
 }
+
+/// A machine that catches up by a Raft snapshot keeps its clients and their wills.
+#[test]
+fn during_a_raft_snapshot() {
+    let Some(lab) = lab(5) else { return };
+    let options = ["-v", "--plain", "--snapshot-entries", "10", "--keep-entries", "2"];
+    let clients = lab.found_with("h1", &[&["--cluster", "lab"], &options[..]].concat());
+    MACHINES[1..]
+        .iter()
+        .for_each(|host| lab.up(host, &[&["--token", &clients.token], &options[..]].concat()));
+    clients.wait_voters("h1", 3);
+    let mqtt = Mqtt::new(&lab, &clients, "thermo", &["--topics", "s/#"]);
+    mqtt.wait_ready();
+    let writer = Mqtt::new(&lab, &clients, "writer", &["--own", "/"]);
+    let will = ["-t", "s/none", "--will-topic", "s/will", "--will-payload", "gone"];
+    mqtt.listen("h5", "device", "h3", &will);
+    mqtt.listen("h4", "watcher", "h3", &["-t", "s/will"]);
+    let installations = || lab.log("h3", "up").matches("snapshot installed").count();
+    let before = installations();
+
+    lab.call(&["cut", "h3", "h1"]);
+    lab.call(&["cut", "h3", "h2"]);
+    let many = lab.path("h1").join("many");
+    fs::create_dir(&many).unwrap();
+    (0..3000).for_each(|number| fs::write(many.join(number.to_string()), "x").unwrap());
+    clients.run("h1", &["put", "-r", many.to_str().unwrap(), "files/many", "--timeout", "60s"]).ok();
+    // The log is cut in steps of 256 entries.
+    let puts =
+        "for n in $(seq 300); do echo $n | mosquitto_pub -u writer -P $0 -q 1 -t '$files/files/one' -s; done";
+    lab.run("h1", &["sh", "-ec", puts, &writer.key]).ok();
+    // The leader keeps entries until its attempt to send them has failed.
+    let failures =
+        || (lab.log("h1", "up") + &lab.log("h2", "up")).matches("no connection to 10.1.0.3:4168").count();
+    let earlier = failures();
+    wait_lasting("the leader to try again", || (failures() > earlier).then_some(()));
+    lab.call(&["heal"]);
+    wait_lasting("h3 to install a snapshot", || (installations() > before).then_some(()));
+
+    lab.call(&["kill", "h5"]);
+    wait("the will", || (mqtt.got("h4", "watcher") == ["gone"]).then_some(()));
+    assert_eq!(lab.log("h4", "watcher").matches("sending CONNECT").count(), 1);
+}

@@ -39,6 +39,8 @@ pub(in super::super) struct Head {
     pub(in super::super) placement: Arc<v1::Placement>,
     /// None while the rows are incomplete.
     pub(in super::super) access: Option<Arc<Access>>,
+    /// What `access` was before the rows became incomplete.
+    pub(in super::super) former_access: Option<Arc<Access>>,
     /// Those that were not removed, the oldest first.
     pub(in super::super) snapshots: Arc<Vec<Snapshot>>,
     pub(in super::super) mounts: Arc<Sessions>,

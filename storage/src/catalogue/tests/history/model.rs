@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use gossamer_records::history::{DAY_MS, VersionId};
+use gossamer_records::setting::{OPEN_TOPICS, TextSetting};
 use gossamer_records::v1::Versioning;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
@@ -234,4 +235,20 @@ fn past_states_stay_true() {
         );
     }
     assert!(times > 3000 && earlier > 500, "{times} times, {earlier} in bursts");
+}
+
+#[test]
+fn level_settings_and_keys_outlast_a_replacement() {
+    let mut store = Store::new();
+    let key = store.add_key("anna", "try/", Rights::READ);
+    let open = v1::SetSetting { key: TextSetting::Topics.key().into(), text: OPEN_TOPICS.into(), value: 0 };
+    store.apply(MEMBER, Kind::SetSetting(open));
+    let catalogue = &store.catalogue;
+    let rows = fake::rows(&store.backend, "a", "{").into_iter().inspect(|_| {
+        assert_eq!((catalogue.level(), catalogue.founded_at()), (3, 3));
+        assert_eq!(catalogue.text(TextSetting::Topics), OPEN_TOPICS);
+        assert!(catalogue.last_known_access().unwrap().clients.keys.contains_key(&key));
+        assert!(catalogue.access().is_none() && catalogue.applied().at.is_none());
+    });
+    catalogue.replace(catalogue.applied(), catalogue.digest(), rows.map(Ok::<_, BackendError>)).unwrap();
 }
