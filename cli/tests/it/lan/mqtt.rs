@@ -271,8 +271,6 @@ fn during_a_raft_snapshot() {
     let mqtt = Mqtt::new(&lab, &clients, "thermo", &["--topics", "s/#"]);
     mqtt.wait_ready();
     let writer = Mqtt::new(&lab, &clients, "writer", &["--own", "/"]);
-    let will = ["-t", "s/none", "--will-topic", "s/will", "--will-payload", "gone"];
-    mqtt.listen("h5", "device", "h3", &will);
     mqtt.listen("h4", "watcher", "h3", &["-t", "s/will"]);
     let installations = || lab.log("h3", "up").matches("snapshot installed").count();
     let before = installations();
@@ -292,6 +290,9 @@ fn during_a_raft_snapshot() {
         || (lab.log("h1", "up") + &lab.log("h2", "up")).matches("no connection to 10.1.0.3:4168").count();
     let earlier = failures();
     wait_lasting("the leader to try again", || (failures() > earlier).then_some(()));
+    // Only now, because the others would publish the will if the cut took half a minute.
+    let will = ["-i", "device", "-t", "s/none", "--will-topic", "s/will", "--will-payload", "gone"];
+    mqtt.listen("h5", "device", "h3", &will);
     lab.call(&["heal"]);
     wait_lasting("h3 to install a snapshot", || (installations() > before).then_some(()));
 

@@ -173,6 +173,7 @@ impl BrokerState {
     pub(super) fn resume(&mut self, at: u32, is_clean: bool, now: Instant) -> bool {
         if let Some(session) = self.session(at) {
             session.end_relaying();
+            session.will.take_if(|will| will.awaits_return);
         }
         self.take_over(at, now);
         let Some(session) = self.session(at) else { return false };
@@ -202,12 +203,14 @@ impl BrokerState {
     fn detach_client(&mut self, at: u32, now: Instant) {
         let Some(session) = self.session(at) else { return };
         session.disconnect(now);
-        let is_over = !session.lasts();
+        let (is_over, waiting) = (!session.lasts(), session.will.take_if(|will| will.awaits_return));
         if let Some(will) = &mut session.will {
             will.due = Some(now + Duration::from_secs(will.delay_s.into()));
         }
         self.recount(at);
-        if is_over {
+        if let Some(will) = waiting {
+            self.await_return(at, will, now);
+        } else if is_over {
             self.expire(at, now);
         } else {
             self.publish_will(at, now);

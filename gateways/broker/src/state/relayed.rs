@@ -79,7 +79,7 @@ impl BrokerState {
         connection.signal.end(reason::SHUTTING_DOWN);
         session.disconnect(now);
         session.suspended_at = Some(now);
-        let will = session.will.take().map(|will| self.date_relayed_will(will, now));
+        let will = session.will.take().map(|will| self.date_doubtful_will(will, now));
         self.recount(at);
         if let (Some(session), Some(will)) = (self.session(at), will) {
             let delay = Duration::from_secs(will.delay_s.min(relayed.expiry_s).into());

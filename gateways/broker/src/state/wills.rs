@@ -37,6 +37,8 @@ pub(super) struct Will {
     pub(super) delay_s: u32,
     /// When it is due. `None` while the client is connected, here or elsewhere.
     pub(super) due: Option<Instant>,
+    /// Whether this broker has told the client to connect again. The will is then published only if it does not.
+    pub(super) awaits_return: bool,
     /// The process to which the client has connected; 0 if an older program has passed the will on.
     source: u64,
     /// The last time at which the connection is known to have been open, as the stamp of a retained message.
@@ -82,6 +84,7 @@ impl Will {
             publish,
             delay_s,
             due: None,
+            awaits_return: false,
             source: stored.source,
             stamp: stored.stamp,
         })
@@ -123,11 +126,11 @@ impl BrokerState {
     /// The will of a client that connects now.
     pub(super) fn new_will(&self, publish: Publish, delay_s: u32, now: Instant) -> Will {
         let stamp = self.retained.next_stamp(&publish.topic, self.clock.unix_us(now));
-        Will { publish, delay_s, due: None, source: self.process, stamp }
+        Will { publish, delay_s, due: None, awaits_return: false, source: self.process, stamp }
     }
 
-    /// Dates the will of a client whose relay may be gone. It replaces nothing that is published from now on, not even at this process.
-    pub(super) fn date_relayed_will(&self, will: Will, now: Instant) -> Will {
+    /// Dates the will of a client that may still be there. It replaces nothing that is published from now on, not even at this process.
+    pub(super) fn date_doubtful_will(&self, will: Will, now: Instant) -> Will {
         Will { source: !self.process, ..self.new_will(will.publish, will.delay_s, now) }
     }
 
@@ -142,7 +145,8 @@ impl BrokerState {
 
     /// Publishes a will, unless it is outdated. It `is_inherited` if its client was connected to another process.
     pub(super) fn execute_will(&mut self, will: Will, client: &str, is_inherited: bool, now: Instant) {
-        let Will { publish, source, stamp, .. } = will;
+        let Will { publish, source, stamp, awaits_return, .. } = will;
+        let is_inherited = is_inherited || awaits_return;
         let is_dated = publish.retain && source != 0;
         let is_later = |known: &Message| {
             known.source != source
@@ -214,7 +218,7 @@ impl BrokerState {
 
     /// Handles the return of a broker after a partition so long that each side presumed the other dead. That broker may have published the
     /// wills of clients that are still connected here. These clients are made to reconnect, because clients announce their presence when
-    /// they connect.
+    /// they connect. Their wills wait, because they may have died meanwhile.
     pub(super) fn recover_from_partition(&mut self, node: u64) {
         for session in self.sessions.iter_mut().flatten().filter(|session| session.will.is_some()) {
             let had_copy = session.keeper == Some(node) || session.former.contains(&node);
@@ -223,8 +227,17 @@ impl BrokerState {
                 session.will = None;
             } else if had_copy && let Some(connection) = session.connection() {
                 connection.signal.end(reason::ADMINISTRATIVE);
-                session.will = None;
+                session.will.iter_mut().for_each(|will| will.awaits_return = true);
             }
+        }
+    }
+
+    /// Schedules the will of a client that was told to connect again, and has just been disconnected.
+    pub(super) fn await_return(&mut self, at: u32, will: Will, now: Instant) {
+        let will = Will { awaits_return: true, ..self.date_doubtful_will(will, now) };
+        if let Some(session) = self.session(at) {
+            session.will = Some(will);
+            session.schedule_will(now);
         }
     }
 }

@@ -94,6 +94,58 @@ fn cut_off() {
     }
 }
 
+/// Cuts two brokers apart for so long that a client of the first is disconnected afterwards, but its will is not published yet.
+fn disconnect_by_a_cut(mesh: &mut Mesh, client: &Client, signal: &Signal) {
+    mesh.settle();
+    mesh.cut.insert((1, 2));
+    mesh.settle();
+    (0..20).for_each(|_| mesh.pass_time(Duration::from_secs(1)));
+    mesh.cut.clear();
+    mesh.pass_time(Duration::from_secs(1));
+    assert!(signal.has_ended());
+    let now = mesh.now;
+    mesh.at(1).leave(client.by, false, None, now);
+    (0..10).for_each(|_| mesh.pass_time(Duration::from_secs(1)));
+}
+
+#[test]
+fn after_a_cut_unless_the_client_returns() {
+    for expiry_s in [0, 3600] {
+        for back_at in [None, Some(1), Some(2)] {
+            let mut mesh = Mesh::new(2);
+            let (mut watcher, _) = mesh.connect(2, "watcher", 0);
+            watcher.subscribe(&mut mesh, "wills", Qos::Least);
+            let (client, signal) = connect(&mut mesh, 1, "x", expiry_s);
+            disconnect_by_a_cut(&mut mesh, &client, &signal);
+            if let Some(node) = back_at {
+                connect(&mut mesh, node, "x", expiry_s);
+            }
+            (0..60).for_each(|_| mesh.pass_time(Duration::from_secs(1)));
+            let wills = watcher.messages(&mut mesh, true).len();
+            assert_eq!(wills, usize::from(back_at.is_none()), "{expiry_s} s, back at {back_at:?}");
+        }
+    }
+}
+
+#[test]
+fn after_a_cut_no_later_status_is_replaced() {
+    for back_at in [1, 2] {
+        let mut mesh = Mesh::new(2);
+        let will =
+            Publish { topic: "state".to_owned(), payload: "off".into(), retain: true, ..Publish::default() };
+        let signal = Arc::<Signal>::default();
+        let request =
+            OpenRequest { will: Some((will, 0)), signal: signal.clone(), ..open_request("x", 0, 20) };
+        let (client, _) = mesh.enter(1, request);
+        disconnect_by_a_cut(&mut mesh, &client, &signal);
+        let (mut renamed, _) = mesh.connect(back_at, "y", 0);
+        renamed.publish(&mut mesh, "state", "on", true);
+        (0..60).for_each(|_| mesh.pass_time(Duration::from_secs(1)));
+        renamed.subscribe(&mut mesh, "state", Qos::Least);
+        assert_eq!(renamed.messages(&mut mesh, true), ["on"], "back at {back_at}");
+    }
+}
+
 /// A broker starts again, and its first client is there before the other brokers have reached it. They do not conclude that this client is
 /// gone.
 #[test]
