@@ -27,9 +27,10 @@ pub fn normalize(given: &str) -> Result<String, RegistryError> {
     let (user, place) = rest.rsplit_once('@').map_or((None, rest), |(user, place)| (Some(user), place));
     let (host, path) = place.split_at(place.find(['/', '?', '#']).unwrap_or(place.len()));
     let at = address::reached_at(host, PORT).map_err(|error| refused(text, &error))?;
-    // The default port is shown only if it was typed.
-    let at =
-        at.strip_suffix(&format!(":{PORT}")).filter(|_| !host.ends_with(&PORT.to_string())).unwrap_or(&at);
+    // The default port is shown if it was typed, and after a name like `redis-6379`, which is how clusters have stored it.
+    let ends_in_port = |text: &str| text.ends_with(&PORT.to_string());
+    let without_port = at.strip_suffix(&format!(":{PORT}"));
+    let at = without_port.filter(|name| !ends_in_port(host) && !ends_in_port(name)).unwrap_or(&at);
     let user = user.map(|user| format!("{}@", escaped(user))).unwrap_or_default();
     Ok(format!("{scheme}://{user}{at}{path}"))
 }
@@ -95,6 +96,8 @@ mod tests {
             (" 'redis://10.0.0.3:6380/7' \n", "redis://10.0.0.3:6380/7"),
             ("cache.example:6379", "redis://cache.example:6379"),
             ("REDIS://Cache.Example/", "redis://cache.example/"),
+            ("redis-6379/1", "redis://redis-6379:6379/1"),
+            ("redis-6379 /1", "redis://redis-6379:6379/1"),
             ("fd00::3", "redis://[fd00::3]"),
             ("tcp://10.0.0.3:6380", "redis://10.0.0.3:6380"),
             ("valkeys://u:p@h", "rediss://u:p@h"),
