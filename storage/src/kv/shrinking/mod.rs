@@ -15,6 +15,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError, RwLock};
 
 use bytes::Bytes;
+use gossamer_records::limits::CATALOGUE_SEGMENT_BYTES;
 
 use super::backend::{Backend, BackendError, Batch, after};
 use super::sled_backend::SledBackend;
@@ -27,8 +28,10 @@ const COPY_EXTENSION: &str = "new";
 pub const REPLACED_EXTENSION: &str = "old";
 /// A file is rewritten if it is this many times as large as its rows. Merges of runs alone do not take it that far.
 const BLOAT_FACTOR: u64 = 8;
-/// Counted in addition to the rows, so that a file of a few segments stays as it is.
+/// Counted in addition to the rows: even a new file with few rows takes a segment.
 const SLACK_BYTES: u64 = 4 << 20;
+/// A file up to this size stays as it is. Under steady writes, sled fills so many segments again within minutes, even with few rows.
+const SMALL_FILE_BYTES: u64 = 8 * CATALOGUE_SEGMENT_BYTES as u64;
 /// Number of rows that one step copies.
 const STEP_ROWS: usize = 64;
 /// sled reads all that was written since it was last opened. Opening the copy after so many steps keeps each of them short.
@@ -96,9 +99,13 @@ impl ShrinkingSled {
         self.rewrite.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn file_bytes(&self) -> u64 {
+        fs::metadata(self.dir.join(SLED_FILE)).map_or(0, |file| file.len())
+    }
+
     /// How many times as large as its rows the file is.
     fn bloat(&self, row_bytes: u64) -> u64 {
-        fs::metadata(self.dir.join(SLED_FILE)).map_or(0, |file| file.len()) / (row_bytes + SLACK_BYTES)
+        self.file_bytes() / (row_bytes + SLACK_BYTES)
     }
 
     /// Copies or compares some rows. Returns `None` once the copy is complete and closed.
@@ -209,7 +216,9 @@ impl Backend for ShrinkingSled {
         }
         let room_bytes = BLOAT_FACTOR * (row_bytes + SLACK_BYTES);
         if rewrite.copy.is_none() {
-            if self.bloat(row_bytes) < BLOAT_FACTOR.max(2 * rewrite.last_bloat) || free_bytes < 2 * room_bytes
+            if self.file_bytes() <= SMALL_FILE_BYTES
+                || self.bloat(row_bytes) < BLOAT_FACTOR.max(2 * rewrite.last_bloat)
+                || free_bytes < 2 * room_bytes
             {
                 return Ok(false);
             }
@@ -267,127 +276,4 @@ pub(super) fn remove(path: &Path) -> io::Result<()> {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::sync::Arc;
-
-    use super::*;
-    use crate::kv::memory::Memory;
-    use crate::kv::runs::Runs;
-
-    /// Rows are written and removed on both sides of the copy's position. A first attempt is cut short between the two renames.
-    #[test]
-    fn rewritten_during_writes() {
-        let (folder, model) = (tempfile::tempdir().unwrap(), Memory::default());
-        let dir = folder.path().join("rows");
-        let write = |store: &ShrinkingSled, key: u16, bytes: Option<usize>| {
-            let batch =
-                vec![(Bytes::copy_from_slice(&key.to_be_bytes()), bytes.map(|bytes| vec![7; bytes].into()))];
-            model.write(batch.clone()).and_then(|()| store.write(batch)).unwrap();
-        };
-        let store = ShrinkingSled::open(&dir).unwrap();
-        (0..600).for_each(|key| write(&store, key, Some(60_000)));
-        assert!(
-            !store.shrink(600 * 60_000, u64::MAX, &[]).unwrap()
-                && !store.shrink(0, SLACK_BYTES, &[]).unwrap()
-        );
-        assert!(store.shrink(0, u64::MAX, &[]).unwrap());
-        drop(store);
-        fs::rename(&dir, dir.with_extension(REPLACED_EXTENSION)).unwrap();
-
-        let store = ShrinkingSled::open(&dir).unwrap();
-        (0..64).for_each(|key| write(&store, key, Some(1)));
-        assert!(store.shrink(0, u64::MAX, &[]).unwrap());
-        (64..600).for_each(|key| write(&store, key, Some(1)));
-        for step in (0..100).take_while(|_| store.shrink(0, u64::MAX, &[]).unwrap()) {
-            for (key, bytes) in
-                [(step, None), (20 + step, Some(2)), (599 - step, None), (700 + step, Some(3))]
-            {
-                write(&store, key, bytes);
-            }
-        }
-        assert!(store.bloat(0) <= 2 && fs::read_dir(folder.path()).unwrap().count() == 1);
-        drop(store);
-        let all = |store: &dyn Backend| store.scan(b"", b"\xff", usize::MAX).unwrap();
-        assert!(all(&ShrinkingSled::open(&dir).unwrap()) == all(&model));
-    }
-
-    /// The copy does not wait for the removal of obsolete runs. Runs that are written and merged during it come through whole.
-    #[test]
-    fn rewritten_without_obsolete_runs() {
-        let (folder, model) = (tempfile::tempdir().unwrap(), Memory::default());
-        let dir = folder.path().join("rows");
-        let sled = Arc::new(ShrinkingSled::open(&dir).unwrap());
-        let unlisted = |run: u8, block: u8| Bytes::from(vec![0, 0, 0, run, block]);
-        let blocks = |run| (0..200).map(move |block| (unlisted(run, block), Some(vec![7; 60_000].into())));
-        [1, 2, 3, 5].into_iter().for_each(|run| sled.write(blocks(run).collect()).unwrap());
-        let runs = Runs::open(sled.clone()).unwrap();
-        let write = |keys: Range<u16>| {
-            let row = |key: u16| (Bytes::copy_from_slice(&key.to_be_bytes()), Some(vec![7; 100].into()));
-            model.write(keys.clone().map(row).collect()).unwrap();
-            runs.write(keys.map(row).collect()).unwrap();
-        };
-        assert!(runs.tidy().unwrap() && dir.with_extension(COPY_EXTENSION).exists());
-        assert!(sled.get(&unlisted(5, 0)).unwrap().is_some(), "nothing is removed first");
-        for step in 0..20 {
-            write(step * 500..step * 500 + 900);
-            runs.tidy().unwrap();
-        }
-        assert!((0..100).any(|_| !runs.tidy().unwrap()) && sled.bloat(0) < BLOAT_FACTOR);
-        drop((runs, sled));
-        let runs = Runs::open(Arc::new(ShrinkingSled::open(&dir).unwrap())).unwrap();
-        let all = |store: &dyn Backend| store.scan(b"", &END_KEY, usize::MAX).unwrap();
-        assert!(all(&runs) == all(&model));
-    }
-
-    /// The summaries of obsolete runs take hundreds of megabytes after ten million files. That of a run between them stays.
-    #[test]
-    fn rewritten_without_obsolete_summaries() {
-        let folder = tempfile::tempdir().unwrap();
-        let sled = Arc::new(ShrinkingSled::open(&folder.path().join("rows")).unwrap());
-        let header = |run: u8| [0, 0, 0, 0, 0, 0, 0, run];
-        let write_summary = |run| {
-            let key = |piece: u32| [&header(run)[..], &piece.to_be_bytes()].concat().into();
-            sled.write((0..500).map(|piece| (key(piece), Some(vec![7; 60_000].into()))).collect()).unwrap();
-        };
-        write_summary(1);
-        let row = |key: u32| (Bytes::copy_from_slice(&key.to_be_bytes()), Some(Bytes::new()));
-        Runs::open(sled.clone()).unwrap().write((0..70_000).map(row).collect()).unwrap();
-        [1, 3].into_iter().for_each(write_summary);
-        let listed = sled.scan(&header(2), &header(3), usize::MAX).unwrap();
-
-        let runs = Runs::open(sled.clone()).unwrap();
-        assert!(runs.tidy().unwrap());
-        assert!((0..100).any(|_| runs.tidy().unwrap() && sled.rewrite().copy.is_none()));
-        assert!(!listed.is_empty() && sled.scan(&header(1), &header(4), usize::MAX).unwrap() == listed);
-        assert!(Runs::open(sled).unwrap().get(&row(69_999).0).unwrap().is_some());
-    }
-
-    /// Rows that become obsolete once they are in the copy are left behind by a second one.
-    #[test]
-    fn rewritten_again_if_emptied_meanwhile() {
-        let folder = tempfile::tempdir().unwrap();
-        let store = ShrinkingSled::open(&folder.path().join("rows")).unwrap();
-        let key = |number: u16| Bytes::copy_from_slice(&number.to_be_bytes());
-        let write = |number| store.write(vec![(key(number), Some(vec![7; 60_000].into()))]).unwrap();
-        (0..800).for_each(write);
-        assert!(store.shrink(0, u64::MAX, &[key(0)..key(800)]).unwrap());
-        (800..1600).for_each(write);
-        assert!(store.shrink(800 * 60_000, u64::MAX, &[key(0)..key(800)]).unwrap());
-        assert!((0..100).any(|_| !store.shrink(0, u64::MAX, &[key(0)..key(1599)]).unwrap()));
-        assert!(store.bloat(0) <= 2, "{}", store.bloat(0));
-        assert!(store.get(&key(1599)).unwrap().is_some());
-    }
-
-    /// Exactly the rows outside of the ranges remain, whether a range touches the next one or lies between two steps.
-    #[test]
-    fn only_obsolete_rows_vanish() {
-        let folder = tempfile::tempdir().unwrap();
-        let store = ShrinkingSled::open(&folder.path().join("rows")).unwrap();
-        let key = |number: u16| Bytes::copy_from_slice(&number.to_be_bytes());
-        store.write((0..800).map(|number| (key(number), Some(vec![7; 60_000].into()))).collect()).unwrap();
-        let obsolete = [0..10, 74..300, 300..500, 501..790].map(|range| key(range.start)..key(range.end));
-        assert!((0..100).any(|_| !store.shrink(0, u64::MAX, &obsolete).unwrap()));
-        let left = store.scan(b"", &END_KEY, usize::MAX).unwrap().into_iter().map(|(key, _)| key);
-        assert!(left.eq((10..74).chain([500]).chain(790..800).map(key)));
-    }
-}
+mod tests;
