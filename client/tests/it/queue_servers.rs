@@ -86,8 +86,10 @@ async fn slow_as_usual() {
         [fake.queue_server(Duration::from_secs(2)).await, fake.queue_server(Duration::ZERO).await];
     let client = Fake::client_of(&[&slow, &other]);
     client.stat("a").await.unwrap();
+    // A question may have crossed the answer. This one follows it on the same connection.
+    client.queue_servers().await.unwrap();
     let described = fake.state().described.clone();
-    assert!(described[&slow.queue] > 1);
+    assert!(described[&slow.queue] > 2);
     client.stat("a").await.unwrap();
     assert_eq!(fake.state().described, described);
     assert_eq!(other.requests_for(Queue::Unspecified), 0);
