@@ -26,9 +26,12 @@ const TURN_INTERVAL: Duration = Duration::from_secs(1);
 const TURNS_PER_REFRESH: usize = 10;
 /// For so long after any description, the client does not ask for the queue servers.
 const DESCRIPTION_TTL: Duration = Duration::from_secs(5);
-/// A turn has a comparison if there were so many requests since the last one. In an overloaded cluster each client gets few requests done,
-/// and comparisons with their connections would be a large part of the load.
+/// A turn has a comparison if there were so many requests since the last one, and the turn before it was busy.
 const REQUESTS_PER_COMPARISON: usize = 32;
+/// The same after a quiet turn. In an overloaded cluster thousands of clients get few requests done, and each handshake for a comparison
+/// costs as much as ten of them.
+const QUIET_REQUESTS_PER_COMPARISON: usize = 256;
+const MIN_BUSY_TURN_REQUESTS: usize = 8;
 /// How many times quicker another queue server must be before the client switches: where all are about equally quick, a switch gains
 /// nothing.
 const SWITCH_FACTOR: u32 = 4;
@@ -48,6 +51,7 @@ struct ComparisonState {
     turn: usize,
     /// Requests since the last comparison.
     requests: usize,
+    turn_requests: usize,
     compared: usize,
     described_at: Option<Instant>,
     /// For each server, when it was last in use and how long it took to answer then.
@@ -67,6 +71,7 @@ impl Comparisons {
             due: Instant::now() + FIRST_TURN_DELAY,
             turn: 0,
             requests: 0,
+            turn_requests: 0,
             compared: 0,
             described_at: None,
             in_use: BTreeMap::new(),
@@ -78,12 +83,15 @@ impl Comparisons {
     fn next(&self) -> Option<Turn> {
         let (mut state, now) = (self.state(), Instant::now());
         state.requests += 1;
+        state.turn_requests += 1;
         if now < state.due {
             return None;
         }
         state.due = now + TURN_INTERVAL;
         state.turn += 1;
-        let comparison = (state.requests >= REQUESTS_PER_COMPARISON).then(|| {
+        let was_busy = std::mem::take(&mut state.turn_requests) >= MIN_BUSY_TURN_REQUESTS;
+        let needed = if was_busy { REQUESTS_PER_COMPARISON } else { QUIET_REQUESTS_PER_COMPARISON };
+        let comparison = (state.requests >= needed).then(|| {
             state.requests = 0;
             state.compared += 1;
             state.compared
@@ -182,5 +190,28 @@ async fn measure_latency(stream: &Stream) -> Option<Duration> {
     match timeout(RPC, stream.ask(Request::default())).await {
         Ok(answer) => answer.ok().map(|_| began.elapsed()),
         Err(_) => Some(RPC),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The numbers of the first two requests that bring a comparison.
+    async fn compared_at(requests_per_second: u32) -> Vec<usize> {
+        let (comparisons, mut numbers) = (Comparisons::new(), Vec::new());
+        for number in 1..600 {
+            sleep(Duration::from_secs(1) / requests_per_second).await;
+            numbers.extend(comparisons.next().and_then(|turn| turn.comparison).map(|_| number));
+        }
+        numbers.truncate(2);
+        numbers
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_client_that_gets_little_done_compares_seldom() {
+        assert_eq!(compared_at(100).await, [110, 210]);
+        assert_eq!(compared_at(8).await, [33, 65]);
+        assert_eq!(compared_at(4).await, [257, 513]);
     }
 }
