@@ -81,10 +81,20 @@ pub fn run(cluster: &Cluster, work: Work, settings: Settings) -> anyhow::Result<
 struct Saturation {
     fewest_clients: usize,
     best_clients: usize,
+    best_rate: f64,
+}
+
+/// The median of three sweeps, with the best step of all. One disturbed step can move a sweep's result by two doublings, either way.
+fn saturate(crowd: &mut Crowd) -> anyhow::Result<Saturation> {
+    let mut sweeps = [sweep(crowd)?, sweep(crowd)?, sweep(crowd)?];
+    sweeps.sort_by_key(|sweep| sweep.fewest_clients);
+    let fewest_clients = sweeps[1].fewest_clients;
+    sweeps.sort_by(|one, other| one.best_rate.total_cmp(&other.best_rate));
+    Ok(Saturation { fewest_clients, ..sweeps[2] })
 }
 
 /// Doubles the clients until two doublings have gained nothing.
-fn saturate(crowd: &mut Crowd) -> anyhow::Result<Saturation> {
+fn sweep(crowd: &mut Crowd) -> anyhow::Result<Saturation> {
     let mut phases = Vec::new();
     for step in 0..MAX_STEPS {
         let clients = FIRST_CLIENTS << step;
@@ -98,7 +108,8 @@ fn saturate(crowd: &mut Crowd) -> anyhow::Result<Saturation> {
             phases.iter().max_by(|one, other| one.rate().total_cmp(&other.rate())).context("no phase")?;
         let saturated = phases.iter().position(|phase| phase.rate() >= SATURATED_SHARE * best.rate());
         if let Some(saturated) = saturated.filter(|saturated| saturated + 2 <= step) {
-            return Ok(Saturation { fewest_clients: phases[saturated].clients, best_clients: best.clients });
+            let fewest_clients = phases[saturated].clients;
+            return Ok(Saturation { fewest_clients, best_clients: best.clients, best_rate: best.rate() });
         }
     }
     anyhow::bail!("the cluster was never saturated")
