@@ -25,9 +25,7 @@ fn flip_both(cluster: &Cluster, node: usize) -> [String; 2] {
     let extents = cluster.folder(Who::Node(node)).join("extents");
     let (large, small) = (content::bytes(5, LARGE_BYTES), content::bytes(6, SMALL_BYTES));
     [&large[3 * MIB..4 * MIB], &small[..]].map(|chunk| {
-        let position = flip::find(&extents, &chunk[..64]);
-        // The first bytes stay as they are, because they are what `find` looks for.
-        flip::BytePosition { offset: position.offset + 1234, ..position }.flip();
+        flip::chunk(&extents, &chunk[..64]);
         blake3::hash(chunk).to_string()
     })
 }

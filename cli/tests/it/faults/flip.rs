@@ -22,18 +22,19 @@ impl BytePosition {
     }
 }
 
-/// Finds where these bytes are stored in the files of a folder.
+/// Flips a bit in each record of the chunk that begins with these bytes. A chunk that was forwarded and fetched at once has two.
 #[track_caller]
-pub(crate) fn find(folder: &Path, wanted: &[u8]) -> BytePosition {
-    for file in files(folder) {
+pub(crate) fn chunk(extents: &Path, beginning: &[u8]) {
+    let mut positions = Vec::new();
+    for file in files(extents) {
         let bytes = fs::read(&file).unwrap();
-        // Chunks begin at multiples of eight, and random test data occurs only once.
-        let offset = (0..bytes.len()).step_by(8).find(|&offset| bytes[offset..].starts_with(wanted));
-        if let Some(offset) = offset {
-            return BytePosition { file, offset: offset as u64 };
-        }
+        // Chunks begin at multiples of eight.
+        let offsets = (0..bytes.len()).step_by(8).filter(|&offset| bytes[offset..].starts_with(beginning));
+        positions
+            .extend(offsets.map(|offset| BytePosition { file: file.clone(), offset: offset as u64 + 1234 }));
     }
-    panic!("these bytes are nowhere in {}", folder.display());
+    assert!(!positions.is_empty(), "these bytes are nowhere in {}", extents.display());
+    positions.iter().for_each(BytePosition::flip);
 }
 
 /// The files of a folder, sorted by name: log segments come out from old to new.

@@ -37,9 +37,7 @@ fn heals_by_itself() {
     let fetched = status_field(&cluster, id, "fetched_bytes");
 
     let content = content::bytes(41, LARGE_BYTES);
-    let position =
-        flip::find(&cluster.folder(Who::Node(node)).join("extents"), &content[9 * MIB..9 * MIB + 64]);
-    flip::BytePosition { offset: position.offset + 1234, ..position }.flip();
+    flip::chunk(&cluster.folder(Who::Node(node)).join("extents"), &content[9 * MIB..9 * MIB + 64]);
     cluster.wait("the chunk to heal", || (status_field(&cluster, id, "bad_healed") == 1).then_some(()));
     assert_eq!(status_field(&cluster, id, "bad_found"), 1);
     assert_eq!(status_field(&cluster, id, "fetched_bytes"), fetched + MIB as u64);

@@ -20,7 +20,7 @@ fn two_complete_each_other() {
     let folders = [0, 1].map(|node| cluster.folder(Who::Node(node)).to_owned());
     (0..3).for_each(|node| cluster.kill(Who::Node(node)));
     for (folder, seed) in folders.iter().zip([1, 2]) {
-        flip::find(&folder.join("extents"), &content::bytes(seed, 3 * MIB)[MIB..MIB + 64]).flip();
+        flip::chunk(&folder.join("extents"), &content::bytes(seed, 3 * MIB)[MIB..MIB + 64]);
     }
     let out = cluster.dir().join("out");
     for (folder, lacks) in folders.iter().zip(["one", "two"]) {
