@@ -1,6 +1,7 @@
 //! The hosts of one scenario, with the program under test. Each lab has a unique name and is removed when dropped.
 
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use gossamer_testbed::{Need, Turn, lab, lacks, turn};
 use tempfile::TempDir;
@@ -54,6 +55,15 @@ impl Lab {
     /// A host's folder, which contains `data`, `log` and others.
     pub(super) fn path(&self, host: &str) -> PathBuf {
         self.lab.path(host)
+    }
+
+    /// What `ip -o address` prints on a host. [`Lab::run`] would start a dozen programs for it, which adds to measured times.
+    #[track_caller]
+    pub(super) fn addresses(&self, host: &str) -> String {
+        let space = self.lab.space(lab::Host(host[1..].parse().unwrap()));
+        let ran = Command::new("ip").args(["-n", &space, "-o", "address"]).output().unwrap();
+        assert!(ran.status.success(), "{ran:?}");
+        String::from_utf8(ran.stdout).unwrap()
     }
 
     /// Founds a cluster with `gossamer up` on a host with an empty data folder. Returns clients with the token that

@@ -67,8 +67,7 @@ fn owner(laptop: &Laptop<'_>, host: &str, among: &[&'static str]) -> &'static st
             "curl -fs --connect-timeout 0.5 --cacert ca.pem -w '%{{remote_ip}}' https://{host}:4069/readyz"
         ));
         let address = format!(" {}/", answer.text().lines().last().filter(|_| answer.code == 0)?);
-        let has_it =
-            |machine: &&str| laptop.lab.run(machine, &["ip", "-o", "address"]).text().contains(&address);
+        let has_it = |machine: &&str| laptop.lab.addresses(machine).contains(&address);
         let [owner] = among.iter().copied().filter(has_it).collect::<Vec<_>>()[..] else { return None };
         Some(owner)
     })
