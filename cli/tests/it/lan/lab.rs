@@ -61,7 +61,8 @@ impl Lab {
     #[track_caller]
     pub(super) fn addresses(&self, host: &str) -> String {
         let space = self.lab.space(lab::Host(host[1..].parse().unwrap()));
-        let ran = Command::new("ip").args(["-n", &space, "-o", "address"]).output().unwrap();
+        let ran =
+            Command::new("timeout").args(["120", "ip", "-n", &space, "-o", "address"]).output().unwrap();
         assert!(ran.status.success(), "{ran:?}");
         String::from_utf8(ran.stdout).unwrap()
     }
