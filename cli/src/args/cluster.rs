@@ -205,7 +205,7 @@ pub(crate) enum ConfigAction {
         /// A number, a word, a time such as 90s or 5m, or an address; for registry-key, a file with the key. An empty value
         /// unsets an address or key
         value: String,
-        /// Do not ask before the number of copies is lowered
+        /// Do not ask before copies or keep is lowered
         #[arg(long)]
         yes: bool,
     },

@@ -162,7 +162,7 @@ pub(crate) struct Bucket {
     /// Lock new versions: governance:30d, compliance:1y or off; with on, S3 clients may set locks
     #[arg(long, value_name = "MODE:TIME", requires = "bucket", value_parser = lock)]
     pub(crate) lock: Option<Lock>,
-    /// Do not ask before a compliance lock
+    /// Do not ask before a compliance lock, or before undo is shortened
     #[arg(short, long)]
     pub(crate) yes: bool,
 }

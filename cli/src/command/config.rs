@@ -13,6 +13,7 @@ use gossamer_registry::without_password;
 use gossamer_web::Change;
 use serde::Serialize;
 
+use super::history::keep;
 use super::{client, copies, exposure, own_client, registry};
 use crate::args::{Common, Config, ConfigAction, number};
 use crate::failure::{Failure, USAGE};
@@ -118,8 +119,10 @@ async fn set(common: &Common, key: &str, value: &str, yes: bool) -> Result<(), F
     let number = parsed(setting, value).map_err(|error| usage(format!("{key} {value}: {error}")))?;
     setting.check(number).map_err(usage)?;
     let client = client(common).await?;
-    if setting == Setting::Copies && !yes {
-        copies::confirm_lowering(&client, number).await?;
+    match setting {
+        Setting::Copies if !yes => copies::confirm_lowering(&client, number).await?,
+        Setting::Keep if !yes => keep::confirm_for_cluster(&client, number).await?,
+        _ => {}
     }
     client.configure(key, number).await.map_err(failed)?;
     if common.json {

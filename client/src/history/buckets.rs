@@ -15,6 +15,8 @@ pub struct Bucket {
     pub history: v1::BucketHistory,
     /// How long undo retains a record, by the setting of the bucket or else of the cluster.
     pub keep_ms: u64,
+    /// The setting of the cluster.
+    pub default_keep_ms: u64,
     /// The last log entry when this was read. Changes that are made afterwards are undone `since` this index.
     pub index: u64,
 }
@@ -73,6 +75,7 @@ impl Client {
 fn buckets(page: v1::BucketHistories) -> impl Iterator<Item = Bucket> {
     page.buckets.into_iter().map(move |v1::NamedBucket { name, history }| {
         let history = history.unwrap_or_default();
-        Bucket { name, history, keep_ms: history.keep_ms.unwrap_or(page.keep_ms), index: page.index }
+        let keep_ms = history.keep_ms.unwrap_or(page.keep_ms);
+        Bucket { name, history, keep_ms, default_keep_ms: page.keep_ms, index: page.index }
     })
 }

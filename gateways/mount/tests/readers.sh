@@ -99,7 +99,7 @@ extents_below() { [ "$(extents_mib)" -lt "$1" ]; }
 
 check_deleted() {
     restart_machines --collect-every 1s
-    g bucket try/ --keep 0 >/dev/null
+    g bucket try/ --keep 0 --yes >/dev/null
     head -c 150M /dev/urandom >big
     g put big try/big
     exec 3<a/big

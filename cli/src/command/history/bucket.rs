@@ -9,7 +9,7 @@ use gossamer_proto::history::bucket_of;
 use gossamer_proto::v1::{DefaultRetention, LockMode, Versioning};
 use serde::Serialize;
 
-use super::lock;
+use super::{keep, lock};
 use crate::args::{self, Common, Keep, Lock};
 use crate::command::{client, full_entry};
 use crate::failure::{Failure, USAGE};
@@ -56,6 +56,11 @@ pub(super) async fn run(common: &Common, args: args::Bucket) -> Result<(), Failu
     {
         let time = lock::duration(default);
         question::confirm(&format!("lock each new version in {folder} for {time}, so that nobody can destroy it, not even with the token or on a full disk")).await?;
+    }
+    match args.keep.filter(|_| !args.yes) {
+        Some(Keep::Ms(keep_ms)) => keep::confirm([&before], keep_ms).await?,
+        Some(Keep::Default) => keep::confirm([&before], before.default_keep_ms).await?,
+        None => {}
     }
     client.set_bucket(change(&args, &before)).await?;
     let after = client.bucket_history(name).await?;

@@ -2,9 +2,11 @@
 //!
 //! - [`undo`], [`snapshot`], [`purge`], [`bucket`]: one command each; [`ls`]: `ls --deleted` and `ls --versions`
 //! - [`view`]: `--at` and `--version` of the commands that read; [`lock`]: how object locks are shown; [`audit`]: rows of `audit`
+//! - [`keep`]: the question before undo is shortened
 
 pub(super) mod audit;
 mod bucket;
+pub(super) mod keep;
 pub(super) mod lock;
 pub(super) mod ls;
 mod purge;

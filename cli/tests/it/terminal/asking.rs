@@ -26,6 +26,32 @@ fn before_a_folder_is_removed() {
     }
 }
 
+/// A lower `keep` drops old versions, so it needs a yes on a terminal. A higher one does not.
+#[test]
+fn before_undo_is_shortened() {
+    let user = User::new();
+    fs::write(user.path("draft"), "draft").unwrap();
+    user.run(&["put", "draft", "asked-keep/draft"]).ok();
+    user.run(&["rm", "asked-keep/draft"]).ok();
+    let answered = |args: &[&str], answer: &str, question: &str, code: i32| {
+        let mut terminal = Terminal::start(&user.command(args));
+        terminal.wait_for_text("[y/N]");
+        terminal.type_keys(answer);
+        let (ended, raw) = terminal.wait_for_exit();
+        assert!(ended == code && raw.contains(question), "{args:?} {answer:?}: {ended} {raw}");
+    };
+    let keep_ms = || user.run(&["bucket", "asked-keep/", "--json"]).ok().json()[0]["keep_ms"].clone();
+
+    answered(&["config", "set", "keep", "3m"], "n\n", "let undo reach back only 3m, and drop up to", 1);
+    assert_eq!(keep_ms(), 3 * 86_400_000);
+    let longer = user.command(&["bucket", "asked-keep/", "--keep", "30d"]);
+    assert_eq!(Terminal::start(&longer).wait_for_exit().0, 0);
+    answered(&["bucket", "asked-keep/", "--keep", "default"], "\n", "only 3d, and drop up to 1 version", 1);
+    assert_eq!(keep_ms(), 30 * 86_400_000_u64);
+    answered(&["bucket", "asked-keep/", "--keep", "off"], "y\n", "drop 1 version (5 B) for good", 0);
+    assert_eq!(keep_ms(), 0);
+}
+
 /// `sync --delete` asks before an empty source empties its copy, and before most of a large folder is deleted, on either side.
 /// Without a yes nothing is deleted, and nothing new is copied.
 #[test]
