@@ -53,7 +53,8 @@ fn on_one_of_three(leads: bool, seed: u64) {
 }
 
 /// Makes the `n`-th sync from now fail; returns how long the process then takes to exit with an error. The process
-/// may carry on after some failed syncs; then the next sync is made to fail.
+/// may carry on after some failed syncs; then another sync is made to fail, and in the end one of the log. On a busy machine, which
+/// takes few writes, many syncs in a row can be sled's.
 fn fail(node: &mut Machine, n: u64) -> Duration {
     for _ in 0..5 {
         node.disk.fail_sync(n);
@@ -71,7 +72,11 @@ fn fail(node: &mut Machine, n: u64) -> Duration {
             return failed.elapsed();
         }
     }
-    panic!("five syncs failed, and the node may carry on after each");
+    node.disk.fail(Access::Sync, Path::new("/data/log"));
+    let failed = Instant::now();
+    assert_eq!(node.ended(), Some(1), "{}", node.stderr());
+    node.disk.heal();
+    failed.elapsed()
 }
 
 /// Asserts that there are three voters, that the load goes on, and that everything acknowledged is there.
