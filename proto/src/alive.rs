@@ -9,6 +9,11 @@
 //!
 //! On gRPC connections the questions are HTTP/2 PINGs. hyper sends one when it has received nothing for a while, and leaves the timeout to
 //! this module. On connections of the data plane the questions are the requests.
+//!
+//! - `frames`: finds PINGs and messages in the bytes; `paced`: sends fewer PINGs to a server that is slow
+
+mod frames;
+mod paced;
 
 use std::io;
 use std::pin::Pin;
@@ -22,6 +27,8 @@ use tonic::transport::server::Connected;
 
 use crate::limits::{KEEP_ALIVE, KEEP_ALIVE_ANSWER, STALL};
 use crate::listener::{ConnectionSlot, Origin};
+use frames::{Frames, Head, PREFACE_BYTES};
+pub(crate) use paced::Paced;
 
 /// How long hyper waits for an answer to its PING. This is so long that hyper never closes a connection for it.
 pub(crate) const HYPER_PING_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
@@ -185,11 +192,11 @@ impl<Peer> Alive<Peer> {
     }
 
     /// Notes the result of a write. `pieces` are the bytes that were to be written.
-    fn wrote<'a>(
+    fn wrote(
         &mut self,
         cx: &mut Context<'_>,
         result: Poll<io::Result<usize>>,
-        pieces: impl IntoIterator<Item = &'a [u8]>,
+        pieces: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         self.is_blocked = result.is_pending();
         if let Poll::Ready(Ok(count)) = result {
@@ -198,12 +205,8 @@ impl<Peer> Alive<Peer> {
                 // The end of a request is not known here, so every acknowledged byte counts as movement.
                 Questions::Requests => self.ask(u64::MAX),
                 Questions::Pings(sent, _) => {
-                    let (mut left, mut has_asked) = (count, false);
-                    for piece in pieces {
-                        let piece = &piece[..piece.len().min(left)];
-                        left -= piece.len();
-                        sent.pings(piece, |is_answer| has_asked |= !is_answer);
-                    }
+                    let mut has_asked = false;
+                    sent.scan_written(pieces, count, |head| has_asked |= head == Head::Ping);
                     if has_asked && self.asked.is_none() {
                         self.ask(self.written);
                     }
@@ -231,8 +234,8 @@ impl<Peer: Unpin> AsyncRead for Alive<Peer> {
         this.has_heard = true;
         match &mut this.questions {
             Questions::Requests => this.asked = None,
-            Questions::Pings(_, received) => received.pings(&into.filled()[before..], |is_answer| {
-                if is_answer {
+            Questions::Pings(_, received) => received.scan(&into.filled()[before..], |head| {
+                if head == Head::Pong {
                     this.asked = None;
                     if !this.is_blocked {
                         // An idle connection would otherwise wake the process once more for each PING.
@@ -248,7 +251,7 @@ impl<Peer: Unpin> AsyncRead for Alive<Peer> {
 impl<Peer: Unpin> AsyncWrite for Alive<Peer> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, from: &[u8]) -> Poll<io::Result<usize>> {
         let result = Pin::new(&mut self.stream).poll_write(cx, from);
-        self.wrote(cx, result, [from])
+        self.wrote(cx, result, &[io::IoSlice::new(from)])
     }
     fn poll_write_vectored(
         mut self: Pin<&mut Self>,
@@ -256,7 +259,7 @@ impl<Peer: Unpin> AsyncWrite for Alive<Peer> {
         from: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let result = Pin::new(&mut self.stream).poll_write_vectored(cx, from);
-        self.wrote(cx, result, from.iter().map(|piece| &**piece))
+        self.wrote(cx, result, from)
     }
     fn is_write_vectored(&self) -> bool {
         self.stream.is_write_vectored()
@@ -272,48 +275,6 @@ impl<Peer: Unpin> AsyncWrite for Alive<Peer> {
     }
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.stream).poll_shutdown(cx)
-    }
-}
-
-/// Length of what a client sends before its first frame.
-const PREFACE_BYTES: usize = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".len();
-/// Bytes of a frame's head: length, type, flags and stream.
-const HEAD_BYTES: usize = 9;
-const PING: u8 = 6;
-const ACK: u8 = 1;
-
-/// Finds the PINGs in one direction of a connection.
-struct Frames {
-    head: [u8; HEAD_BYTES],
-    /// Bytes of the head that have been seen.
-    seen: usize,
-    /// Bytes until the next head.
-    skip: usize,
-}
-
-impl Frames {
-    fn after(skip: usize) -> Self {
-        Frames { head: [0; HEAD_BYTES], seen: 0, skip }
-    }
-
-    /// Takes the next bytes. Calls `found` for each PING whose head ends in them, with `true` if it is an answer.
-    fn pings(&mut self, mut bytes: &[u8], mut found: impl FnMut(bool)) {
-        while !bytes.is_empty() {
-            let skipped = self.skip.min(bytes.len());
-            self.skip -= skipped;
-            bytes = &bytes[skipped..];
-            let taken = (HEAD_BYTES - self.seen).min(bytes.len());
-            self.head[self.seen..self.seen + taken].copy_from_slice(&bytes[..taken]);
-            self.seen += taken;
-            bytes = &bytes[taken..];
-            if self.seen == HEAD_BYTES {
-                let [a, b, c, kind, flags, ..] = self.head;
-                (self.seen, self.skip) = (0, u32::from_be_bytes([0, a, b, c]) as usize);
-                if kind == PING {
-                    found(flags & ACK != 0);
-                }
-            }
-        }
     }
 }
 

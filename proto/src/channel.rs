@@ -1,12 +1,12 @@
 //! Connections to servers: gRPC channels, and those of the data plane. Nothing else makes connections.
 
+mod grpc;
 mod target;
 
 use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::BodyExt;
@@ -14,14 +14,13 @@ use http_body_util::combinators::UnsyncBoxBody;
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
-use tonic::transport::{Channel, Endpoint};
-use tonic::{Status, transport};
+use tonic::Status;
 
-use crate::alive::{self, Alive};
+use crate::alive::Alive;
 use crate::dial::Dial;
 use crate::idle::{Idle, IdleState};
 use crate::level::MACHINE_KEYS;
-use crate::limits::{CONNECT, FRAME_BYTES, KEEP_ALIVE, RPC, STALL, STANDING_KEEP_ALIVE};
+use crate::limits::{CONNECT, RPC, STALL};
 use crate::local_port::{DataPort, LocalPort};
 use crate::proof::{ProofError, Protocol};
 use crate::read::IdleStream;
@@ -276,45 +275,6 @@ impl Channels {
     /// Connects, exchanges proofs and closes the connection, to check which server is at `addr`.
     pub async fn probe(&self, addr: &str) -> Result<(), ConnectError> {
         self.dial.connect(addr, Protocol::Http).await.map(drop)
-    }
-
-    /// A gRPC channel to `host:port`. It connects when it is first used, and again whenever the connection breaks.
-    pub fn grpc(&self, addr: &str) -> Result<Channel, ConnectError> {
-        self.grpc_alive(addr, KEEP_ALIVE, Protocol::Http)
-    }
-
-    /// A gRPC channel for a connection that is idle for long. It takes some seconds to notice that the other side is gone.
-    pub fn grpc_standing(&self, addr: &str) -> Result<Channel, ConnectError> {
-        self.grpc_alive(addr, STANDING_KEEP_ALIVE, Protocol::Http)
-    }
-
-    pub(crate) fn grpc_alive(
-        &self,
-        addr: &str,
-        keep_alive: Duration,
-        protocol: Protocol,
-    ) -> Result<Channel, ConnectError> {
-        self.dial.trust().check(addr)?;
-        // The name of an interface, as in fe80::1%eth0, matters only on this machine, and a URI has no place for it.
-        let (before, zone) = addr.split_once('%').unwrap_or((addr, ""));
-        let uri = format!("http://{before}{}", zone.find(']').map_or("", |end| &zone[end..]));
-        let endpoint: Endpoint = transport::Endpoint::from_shared(uri)
-            .map_err(|_| ConnectError::Address(addr.to_owned()))?
-            // Without keep-alive a channel does not recover from a partition of 3 s.
-            .http2_keep_alive_interval(keep_alive)
-            .keep_alive_timeout(alive::HYPER_PING_TIMEOUT)
-            .keep_alive_while_idle(true)
-            .initial_stream_window_size(4 << 20)
-            .initial_connection_window_size(16 << 20)
-            .max_frame_size(FRAME_BYTES);
-        let (dial, addr) = (self.dial.clone(), addr.to_owned());
-        Ok(endpoint.connect_with_connector_lazy(tower::service_fn(move |_| {
-            let (dial, addr) = (dial.clone(), addr.clone());
-            async move {
-                let stream = dial.connect(&addr, protocol).await?;
-                Ok::<_, ConnectError>(TokioIo::new(Alive::grpc_client(stream)))
-            }
-        })))
     }
 
     /// Sends one HTTP/1.1 request to a data port, over an idle connection or a new one, and returns the head of the answer. Fails

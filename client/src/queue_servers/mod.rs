@@ -98,7 +98,7 @@ impl QueueServers {
 
     fn server(&self, addr: &str) -> Result<Arc<Server>, ConnectError> {
         let [client, standby] =
-            [self.channels.grpc(addr)?, self.channels.grpc_standing(addr)?].map(|channel| {
+            [self.channels.grpc_paced(addr)?, self.channels.grpc_standing(addr)?].map(|channel| {
                 let target = Target { cluster: self.cluster.clone(), epoch: None, node: 0 };
                 DoorClient::with_interceptor(channel, target).max_decoding_message_size(MESSAGE_BYTES)
             });

@@ -1,9 +1,10 @@
 use gossamer_world::Connection;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+use super::frames::{ACK, HEAD_BYTES, PING};
 use super::*;
 
-const PING_FRAME: [u8; 17] = [0, 0, 8, PING, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
+pub(super) const PING_FRAME: [u8; 17] = [0, 0, 8, PING, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
 const PONG_FRAME: [u8; 17] = [0, 0, 8, PING, ACK, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
 
 /// A link that has transferred `carried` bytes after a time, and accepts `room` more. The other side answers one PING.
@@ -74,7 +75,7 @@ impl AsyncWrite for Link {
 }
 
 /// A frame with `length` bytes of a file.
-fn data(length: u32) -> Vec<u8> {
+pub(super) fn data(length: u32) -> Vec<u8> {
     let [_, a, b, c] = length.to_be_bytes();
     let mut frame = vec![a, b, c, 0, 0, 0, 0, 0, 1];
     frame.resize(HEAD_BYTES + length as usize, 0xff);
@@ -179,7 +180,11 @@ fn finds_pings_in_pieces() {
     bytes.extend([&data(17)[..], &PING_FRAME, &data(0), &PONG_FRAME, &data(300), &PING_FRAME].concat());
     for size in 1..bytes.len() {
         let (mut frames, mut found) = (Frames::after(PREFACE_BYTES), Vec::new());
-        bytes.chunks(size).for_each(|piece| frames.pings(piece, |is_answer| found.push(is_answer)));
-        assert_eq!(found, [false, true, false], "pieces of {size} bytes");
+        bytes.chunks(size).for_each(|piece| frames.scan(piece, |head| found.push(head)));
+        assert_eq!(
+            found,
+            [Head::Message, Head::Ping, Head::Message, Head::Pong, Head::Message, Head::Ping],
+            "pieces of {size} bytes"
+        );
     }
 }
