@@ -26,7 +26,7 @@ use tokio::time::{Instant, Sleep, sleep};
 use tonic::transport::server::Connected;
 
 use crate::limits::{KEEP_ALIVE, KEEP_ALIVE_ANSWER, STALL};
-use crate::listener::{ConnectionSlot, Origin};
+use crate::listener::{ConnectionSlot, Origin, Role};
 use frames::{Frames, Head, PREFACE_BYTES};
 pub(crate) use paced::Paced;
 
@@ -80,6 +80,8 @@ impl CheckSchedule {
 }
 
 const GRPC_SCHEDULE: CheckSchedule = CheckSchedule::new(7, KEEP_ALIVE_ANSWER, KEEP_ALIVE);
+/// Nothing waits for a client, and one that is only busy would come back with a handshake, which makes both sides busier (ADR 80).
+const CLIENT_SCHEDULE: CheckSchedule = CheckSchedule::new(10, STALL, KEEP_ALIVE);
 const DATA_SCHEDULE: CheckSchedule = CheckSchedule::new(10, STALL, Duration::ZERO);
 
 /// The state of the periodic checks, while a connection waits for an answer or for room to write.
@@ -108,9 +110,18 @@ impl Alive {
 
 impl Alive<Origin> {
     /// A gRPC connection, on the side that accepted it.
-    pub(crate) fn grpc_server(stream: Stream, from: Origin, slot: Option<ConnectionSlot>) -> Self {
+    pub(crate) fn grpc_server(
+        stream: Stream,
+        from: Origin,
+        role: Role,
+        slot: Option<ConnectionSlot>,
+    ) -> Self {
         let pings = Questions::Pings(Frames::after(0), Frames::after(PREFACE_BYTES));
-        Alive { _slot: slot, ..Alive::new(stream, from, pings, GRPC_SCHEDULE) }
+        let schedule = match role {
+            Role::Client => CLIENT_SCHEDULE,
+            Role::MaybeMachine => GRPC_SCHEDULE,
+        };
+        Alive { _slot: slot, ..Alive::new(stream, from, pings, schedule) }
     }
 }
 

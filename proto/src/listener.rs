@@ -157,7 +157,13 @@ impl Bound {
                         lacks_encryption: false,
                         token: ProvenToken::default(),
                     };
-                    return Accepted { stream, from, protocol: Protocol::Http, slot: None };
+                    return Accepted {
+                        stream,
+                        from,
+                        role: Role::MaybeMachine,
+                        protocol: Protocol::Http,
+                        slot: None,
+                    };
                 }
                 Err(error) => {
                     self.report(&error);
@@ -245,7 +251,7 @@ async fn prove(
                 credentials.note_client(&token, key, addr.ip(), protocol);
             }
             let from = Origin { addr, by, key, lacks_encryption, token };
-            Some(Accepted { stream, from, protocol, slot: None })
+            Some(Accepted { stream, role: Role::of(&from, &trust), from, protocol, slot: None })
         }
         Ok(Err(error)) => {
             tracing::debug!(from = %addr, %error, "a connection was not let in");
@@ -270,8 +276,25 @@ pub fn server(keep_alive: Duration) -> Server {
 pub struct Accepted {
     stream: Stream,
     from: Origin,
+    role: Role,
     protocol: Protocol,
     slot: Option<ConnectionSlot>,
+}
+
+/// What the handshake has shown the other end to be.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Role {
+    Client,
+    /// A machine of the cluster, or one that joins it. Without encryption, these cannot be told from clients.
+    MaybeMachine,
+}
+
+impl Role {
+    fn of(origin: &Origin, trust: &Trust) -> Self {
+        let is_encrypted = matches!(trust, Trust::Cluster(_)) && !origin.lacks_encryption;
+        let has_machine_key = origin.key.is_some() && origin.by == MEMBER;
+        if is_encrypted && !has_machine_key { Role::Client } else { Role::MaybeMachine }
+    }
 }
 
 /// The other end of a connection. Handlers find it among the extensions of a request.
@@ -332,7 +355,7 @@ impl Accepted {
 
     /// The connection for a gRPC server.
     pub fn into_grpc(self) -> Alive<Origin> {
-        Alive::grpc_server(self.stream, self.from, self.slot)
+        Alive::grpc_server(self.stream, self.from, self.role, self.slot)
     }
 }
 

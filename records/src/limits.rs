@@ -130,6 +130,7 @@ pub const SLOW_BYTES: usize = 32 << 10;
 pub const KEEP_ALIVE: Duration = Duration::from_millis(300);
 /// A gRPC connection is closed if it transfers nothing for this long after a PING. A client of a machine that is paused or cut off then
 /// continues elsewhere after a second, when there is another leader. A process that a busy machine delays does not look dead.
+/// Servers give their clients [`STALL`] instead.
 pub const KEEP_ALIVE_ANSWER: Duration = Duration::from_millis(700);
 /// A mostly idle gRPC connection gets a PING after this much silence, instead of [`KEEP_ALIVE`]. This applies between nodes and queue
 /// servers, and between nodes, except for Raft's heartbeats. Longer than [`CALM_BEAT`], so that heartbeats are enough to show that a node

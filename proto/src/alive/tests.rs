@@ -1,8 +1,16 @@
-use gossamer_world::Connection;
+use gossamer_world::random::Kernel;
+use gossamer_world::{Connection, World};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::frames::{ACK, HEAD_BYTES, PING};
 use super::*;
+use crate::channel::Channels;
+use crate::credentials::Credentials;
+use crate::listener::Bound;
+use crate::machine_key::MachineKey;
+use crate::proof::Protocol;
+use crate::token::Token;
+use crate::trust::Trust;
 
 pub(super) const PING_FRAME: [u8; 17] = [0, 0, 8, PING, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
 const PONG_FRAME: [u8; 17] = [0, 0, 8, PING, ACK, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
@@ -147,6 +155,33 @@ async fn a_question_begins_anew() {
     };
     asked.unwrap();
     assert_eq!(alive.read(&mut [0; 100]).await.unwrap(), PONG_FRAME.len());
+}
+
+/// After how many whole seconds a server closes a connection whose other side does not answer a PING.
+async fn seconds_until_closed(of_server: &Trust, of_other: Trust) -> u64 {
+    let world = World::real();
+    let bound = Bound::bind(&world, ([127, 0, 0, 1], 0).into(), of_server).await.unwrap();
+    let (channels, addr) = (Channels::new(&world, of_other), bound.addr().to_string());
+    let (silent, accepted) = tokio::join!(channels.connect(&addr, Protocol::Http), bound.accept());
+    let (_silent, mut alive) = (silent.unwrap(), accepted.into_grpc());
+    alive.write_all(&PING_FRAME).await.unwrap();
+    tokio::time::pause();
+    let asked = Instant::now();
+    assert_eq!(alive.read(&mut [0; 100]).await.unwrap_err().kind(), io::ErrorKind::TimedOut);
+    let waited = asked.elapsed();
+    tokio::time::resume();
+    waited.as_secs()
+}
+
+/// A busy client keeps its connection. Whatever may be a machine, and so may hold tasks, loses it within a second.
+#[tokio::test]
+async fn a_server_is_patient_with_clients() {
+    let token = Token::draw("lab", &Kernel).unwrap();
+    let machine = || Trust::Cluster(Credentials::new(token.clone(), MachineKey::draw()));
+    let of_client = seconds_until_closed(&machine(), Trust::Cluster(token.clone().into())).await;
+    assert!((10..=11).contains(&of_client), "{of_client} s");
+    assert_eq!(seconds_until_closed(&machine(), machine()).await, 0);
+    assert_eq!(seconds_until_closed(&Trust::Loopback, Trust::Loopback).await, 0);
 }
 
 /// A connection on which nothing is asked may be silent.
