@@ -62,14 +62,21 @@ pub fn run(cluster: &Cluster, work: Work, settings: Settings) -> anyhow::Result<
     let multiple = (saturation.fewest_clients * settings.times).max(work.min_clients());
     let clients = settings.clients.unwrap_or(multiple);
     // The further clients all connect at once, and that counts against the rate.
-    let overloaded = crowd.work(clients, lasts)?;
-    let share = overloaded.rate() / best.rate();
-    println!("{overloaded}: {share:.2} of the best rate");
+    let arriving = crowd.work(clients, lasts)?;
+    println!("{arriving}: {:.2} of the best rate, while they connect", arriving.rate() / best.rate());
+    let lasting = crowd.work(clients, lasts)?;
+    println!("{lasting}: {:.2} of the best rate, once they are connected", lasting.rate() / best.rate());
     let recovery = recover(cluster, &mut crowd, &best)?;
     println!("  normal after {recovery:.1?}");
 
     ensure!(term()? == first_term, "there was an election");
+    judge(&lasting, &best, work).context("once they are connected")?;
+    judge(&arriving, &best, work).context("while they connect")
+}
+
+fn judge(overloaded: &Phase, best: &Phase, work: Work) -> anyhow::Result<()> {
     overloaded.check_failures()?;
+    let share = overloaded.rate() / best.rate();
     ensure!(share >= OVERLOADED_SHARE, "only {share:.2} of the best rate");
     ensure!(overloaded.answered.iter().all(|time| *time <= MAX_ANSWER_TIME), "a request waited too long");
     ensure!(overloaded.refused.iter().all(|time| *time <= MAX_REFUSAL_TIME), "a refusal took too long");
