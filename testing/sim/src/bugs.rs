@@ -45,7 +45,7 @@ fn last_found_by(bug: KnownBug) -> u64 {
         KnownBug::AcknowledgedBeforeSync => 0,
         KnownBug::BarrierBeforeClaim => 19,
         KnownBug::SealedUnderAnotherMembership => 0,
-        KnownBug::CollectedUnderUncommitted => 25,
+        KnownBug::CollectedUnderUncommitted => 11,
         KnownBug::IdUsedTwice => 0,
         KnownBug::LateResultAccepted => 7,
         KnownBug::LeadsWithoutDisk => 0,

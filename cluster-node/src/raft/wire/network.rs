@@ -3,7 +3,8 @@
 //! # Errors
 //! - No address, a missed deadline or a refusal by the transport gives `Unreachable`, after which openraft pauses.
 //!   After any other error openraft would try again at once, and so on, against a node that is down.
-//! - openraft does not time out append streams or snapshots. The progress timeouts here are the only ones.
+//! - openraft times out no call: the deadlines here are the only ones. Those that it proposes for heartbeats and elections are a tenth of
+//!   a second or less, which busy machines miss all the time. It counts late answers, too, so they are waited for.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -70,8 +71,7 @@ impl RaftNetworkFactory<Types> for Network {
         self.link(target, Lane::Log)
     }
 
-    /// Heartbeats use a connection of their own, because they must not wait behind megabytes of log: openraft gives
-    /// up a heartbeat after one heartbeat interval.
+    /// Heartbeats use a connection of their own, because they must not wait behind megabytes of log.
     async fn new_heartbeat_client(&mut self, target: u64, _node: &()) -> Link {
         self.link(target, Lane::Heartbeats)
     }
@@ -122,17 +122,15 @@ impl Link {
         Follower { id: self.target, peers: self.network.peers.clone() }
     }
 
-    /// Sends a heartbeat. A late answer does not replace the connection: it usually means that a machine is busy, and a new connection
-    /// would add to the load. HTTP/2 keep-alive detects dead connections.
+    /// Sends a heartbeat. A missed deadline does not replace the connection: it usually means that a machine is busy, and a new
+    /// connection would add to the load. HTTP/2 keep-alive detects dead connections.
     async fn heartbeat(
         &mut self,
         request: AppendEntriesRequest<Types>,
-        limit: Duration,
     ) -> Result<AppendResult<Types>, RpcError> {
         let kept = self.heartbeats.get_mut().take();
         let sent = send_heartbeat::send(kept, || self.client(Lane::Heartbeats), request);
-        let (answer, kept) =
-            tokio::time::timeout(limit, sent).await.map_err(|_| late(self.target, limit))??;
+        let (answer, kept) = tokio::time::timeout(RPC, sent).await.map_err(|_| late(self.target, RPC))??;
         *self.heartbeats.get_mut() = kept;
         Ok(answer)
     }
@@ -187,7 +185,7 @@ impl RaftNetworkV2<Types> for Link {
     fn stream_append<'s, S>(
         &'s mut self,
         mut input: S,
-        option: RPCOption,
+        _option: RPCOption,
     ) -> BoxFuture<'s, Result<BoxStream<'s, Result<AppendResult<Types>, RpcError>>, RpcError>>
     where
         S: Stream<Item = AppendEntriesRequest<Types>> + OptionalSend + Unpin + 'static,
@@ -195,7 +193,7 @@ impl RaftNetworkV2<Types> for Link {
         Box::pin(async move {
             if self.lane == Lane::Heartbeats {
                 let Some(request) = input.next().await else { return Ok(stream::empty().boxed()) };
-                let answer = self.heartbeat(request, option.hard_ttl()).await?;
+                let answer = self.heartbeat(request).await?;
                 return Ok(stream::iter([Ok(answer)]).boxed());
             }
             let reads = self.network.reads.clone();
@@ -212,7 +210,7 @@ impl RaftNetworkV2<Types> for Link {
         })
     }
 
-    /// The answer waits for the voter's disk, and counts even after openraft's timeout.
+    /// The answer waits for the voter's disk.
     async fn vote(
         &mut self,
         request: VoteRequest<Types>,
@@ -227,14 +225,13 @@ impl RaftNetworkV2<Types> for Link {
     async fn pre_vote(
         &mut self,
         request: VoteRequest<Types>,
-        option: RPCOption,
+        _option: RPCOption,
     ) -> Result<VoteResponse<Types>, RpcError> {
         if self.network.elections.is_paused() {
             return Err(unreachable("the last election may still be waiting for disks"));
         }
         let mut client = self.client(Lane::Heartbeats)?;
-        let answer =
-            self.within(option.soft_ttl(), client.pre_vote(convert::from_vote_request(request))).await?;
+        let answer = self.within(RPC, client.pre_vote(convert::from_vote_request(request))).await?;
         convert::to_vote_answer(answer).map_err(undecodable)
     }
 
@@ -266,7 +263,7 @@ impl RaftNetworkV2<Types> for Link {
     async fn transfer_leader(
         &mut self,
         request: TransferLeaderRequest<Types>,
-        option: RPCOption,
+        _option: RPCOption,
     ) -> Result<TransferLeaderResponse<Types>, RpcError> {
         let message = v1::TransferRequest {
             from: Some(convert::from_vote(*request.from_leader())),
@@ -274,7 +271,7 @@ impl RaftNetworkV2<Types> for Link {
             last_log_id: request.last_log_id().copied().map(convert::from_log_id),
         };
         let mut client = self.client(Lane::Heartbeats)?;
-        match self.within(option.soft_ttl(), client.transfer_leader(message)).await?.accepted {
+        match self.within(RPC, client.transfer_leader(message)).await?.accepted {
             true => Ok(Ok(())),
             // openraft only logs the reason, and this node continues to lead.
             false => Err(unreachable(format_args!("node {} cannot take over now", self.target))),

@@ -1,5 +1,6 @@
 //! Raft on loopback with real servers and real files, but without a data plane.
 
+mod late;
 mod level;
 mod log;
 mod node;
