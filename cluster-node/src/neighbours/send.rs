@@ -145,9 +145,13 @@ impl Neighbours {
         Some((moved, ended))
     }
 
-    /// Ends copies that no client asks about, and all copies if another node leads now.
+    /// Ends copies that no client asks about, and all copies once this node's term is over. They outlast a moment without a quorum,
+    /// which a busy cluster may have more often than a large copy could finish.
     pub(super) fn forget_idle(&self) {
-        let leads = self.0.config.view.borrow().leading;
+        let leads = {
+            let view = self.0.config.view.borrow();
+            view.leader == Some(view.id)
+        };
         lock(&self.0.sending).retain(|_, sending| leads && sending.asked.elapsed() < IDLE_TIMEOUT);
     }
 }
