@@ -146,6 +146,11 @@ pub(super) async fn follow(raft: Raft, channels: ViewChannels, witness: Option<A
             (known.last_log_index, known.applied) = (next.last_log_index, next.applied);
             let changed = *known != next;
             if changed {
+                if let Some(leader) =
+                    next.leader.filter(|_| (known.term, known.leader) != (next.term, next.leader))
+                {
+                    tracing::info!(leader, term = next.term, "a leader is elected");
+                }
                 known.clone_from(&next);
             }
             changed
