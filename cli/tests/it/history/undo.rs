@@ -109,6 +109,27 @@ fn after_sync() {
     assert_eq!(user.types("cat undo-sync/docs/b").ok().text(), "docs/b");
 }
 
+/// The last change of a name decides whether it comes back or counts as left alone.
+#[test]
+fn counts_what_it_leaves_alone() {
+    let user = User::with_history();
+    for content in ["first", "second"] {
+        for name in ["a-deleted", "b-kept", "c-deleted"] {
+            user.stores(&format!("undo-count/{name}"), content);
+        }
+    }
+    user.stores("undo-count/d-moved", "first");
+    user.types("rm undo-count/a-deleted undo-count/c-deleted undo-count/d-moved").ok();
+    let said = user.types("undo --dry-run undo-count/").ok().stderr;
+    assert!(said.contains("bring back 3 files") && said.contains("left alone: 1 file;"), "{said}");
+
+    user.stores("undo-count/d-moved", "second");
+    user.types("mv undo-count/d-moved undo-count/e").ok();
+    let said = user.types("undo --yes undo-count/").ok().stderr;
+    assert!(said.contains("brought back 2 files") && said.contains("left alone: 2 files;"), "{said}");
+    assert_eq!(user.types("cat undo-count/c-deleted").ok().text(), "second");
+}
+
 /// A name was first a file and then a folder, or the other way round, and both were deleted.
 #[test]
 fn the_later_of_file_and_folder() {

@@ -5,7 +5,6 @@ use futures_util::stream::{self, LocalBoxStream};
 use futures_util::{StreamExt, TryStreamExt};
 use gossamer_client::history::{self, FolderSnapshot, HistorySelection, ListHistory};
 use gossamer_client::{Client, Info, Listing, StatError};
-use gossamer_proto::v1::EndingKind;
 
 use super::{Restore, is_file};
 use crate::args::{Common, Since};
@@ -26,7 +25,7 @@ pub(super) enum Source {
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Changes {
     Deletions,
-    /// Overwrites and moves.
+    /// Overwrites and moves, except of files that were deleted in the end.
     Others,
     All,
 }
@@ -85,19 +84,38 @@ impl Source {
 }
 
 fn from_history(client: &Client, scope: &str, since: Option<u64>, changes: Changes) -> Restores<'static> {
-    let selection =
-        if changes == Changes::Deletions { HistorySelection::Deleted } else { HistorySelection::Changed };
-    let entries = client.history(ListHistory { since, ..history::of(scope, selection) }).err_into();
-    let restores = entries.try_filter_map(move |entry| {
-        let current = Some(entry.current_version).filter(|version| *version > 0);
-        let is_deletion = current.is_none()
-            && entry.ending.as_ref().is_some_and(|ending| ending.kind() == EndingKind::Deleted);
-        ready(
-            info(&entry)
-                .map(|old| (changes != Changes::Others || !is_deletion).then_some(Restore { old, current })),
-        )
+    let listed = |selection: HistorySelection| -> Restores<'static> {
+        let entries = client.history(ListHistory { since, ..history::of(scope, selection) }).err_into();
+        let restores = entries.and_then(|entry| {
+            let current = Some(entry.current_version).filter(|version| *version > 0);
+            ready(info(&entry).map(|old| Restore { old, current }))
+        });
+        restores.boxed_local()
+    };
+    match changes {
+        Changes::Deletions => listed(HistorySelection::Deleted),
+        Changes::Others => without(listed(HistorySelection::Changed), listed(HistorySelection::Deleted)),
+        Changes::All => listed(HistorySelection::Changed),
+    }
+}
+
+/// Those of `all` whose names are not among the `excluded`.
+fn without(all: Restores<'static>, excluded: Restores<'static>) -> Restores<'static> {
+    let lists = (all, excluded.fuse(), None::<String>);
+    let rest = stream::try_unfold(lists, |(mut all, mut excluded, mut ahead)| async move {
+        while let Some(restore) = all.try_next().await? {
+            while ahead.as_ref().is_none_or(|ahead| *ahead < restore.old.name)
+                && let Some(next) = excluded.try_next().await?
+            {
+                ahead = Some(next.old.name);
+            }
+            if ahead.as_ref() != Some(&restore.old.name) {
+                return Ok(Some((restore, (all, excluded, ahead))));
+            }
+        }
+        Ok(None)
     });
-    restores.boxed_local()
+    rest.boxed_local()
 }
 
 /// Each past record, with the current one of its name.
