@@ -212,6 +212,8 @@ async fn end_after(mut terminate: Signal, heard: CancellationToken) {
 
 /// What to tell the user when a signal interrupts a command.
 fn interrupted(command: &Command) -> &'static str {
+    const PARTLY_DONE: &str =
+        "interrupted; what was in progress may still finish; run the same command again for the rest";
     match command {
         Command::Put(put) if !put.tree.recursive && put.paths.len() + usize::from(put.to.is_some()) < 3 => {
             "interrupted; probably nothing was stored; run the same command again to resume"
@@ -222,8 +224,13 @@ fn interrupted(command: &Command) -> &'static str {
         Command::Get(_) => {
             "interrupted; run the same command again to resume (the beginning of a large file is kept in a hidden .part file)"
         }
-        Command::Cp { .. } | Command::Mv(_) | Command::History(History::Purge(_)) => {
-            "interrupted; what was in progress may still finish; run the same command again for the rest"
+        Command::Cp { .. } | Command::Mv(_) | Command::History(History::Purge(_)) => PARTLY_DONE,
+        Command::Rm(rm) if rm.recursive => PARTLY_DONE,
+        // For a single file, a second `undo` would take back the first.
+        Command::History(History::Undo(undo))
+            if undo.since.is_some() || undo.names.iter().all(|name| name.ends_with('/')) =>
+        {
+            PARTLY_DONE
         }
         Command::History(History::Undo(_)) => {
             "interrupted; files may still be brought back, see `gossamer ls --versions`"
