@@ -19,7 +19,7 @@ use crate::lab::{Host, Process};
 const POWER_LOSS_WINDOW: Duration = Duration::from_millis(50);
 
 /// Files of the other servers of a machine. After a failure they are written anew as a whole, and no file of the store depends on them.
-const OF_OTHER_SERVERS: [&str; 3] = ["leaves", "names", "topics-journal"];
+const OF_OTHER_SERVERS: [&str; 4] = ["leaves", "names", "topics", "topics-journal"];
 
 /// Whether a node may carry on after a failed sync of this file or folder. That holds for the catalogue, which the node can rebuild from
 /// its other files and whose store (sled) carries on after a failed sync. It also holds for files that are soon written again, and for the
