@@ -1,5 +1,6 @@
 //! One module per command, and a few that commands share: `dry_run` checks conditions, `lines` reads the input of `pub` and `chat`,
-//! `noise` generates content for `bench` and `demo`, and `prefix` completes the prefix of `ls` and `du`.
+//! `noise` generates content for `bench` and `demo`, `prefix` completes the prefix of `ls` and `du`, and `interruption` has the messages
+//! after a signal.
 
 mod audit;
 mod backup;
@@ -25,6 +26,7 @@ mod get;
 mod history;
 mod hook;
 mod import;
+mod interruption;
 mod invite;
 mod key;
 mod left_behind;
@@ -87,7 +89,7 @@ use tokio::runtime::Builder;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
-use crate::args::{Arguments, Command, Common, Drip, DripAction, History, Node, NodeAction};
+use crate::args::{Arguments, Command, Common, Drip, DripAction, Node, NodeAction};
 use crate::failure::{FAILED, Failure, INTERRUPTED, REFUSED, TERMINATED, USAGE};
 use crate::show::progress::WaitReporter;
 use crate::{args, show, whereabouts};
@@ -127,7 +129,7 @@ pub(crate) async fn run(arguments: Arguments) -> Result<(), Failure> {
         Command::Relay(relay) => Box::pin(relay::serve(&common, relay)).await,
         Command::Mount(args) if !args.service => Box::pin(mount::run(&common, args)).await,
         command => {
-            let interrupted = interrupted(&command);
+            let interrupted = interruption::message(&command);
             let (is_brief, epilogue) = (common.is_brief, common.epilogue.clone());
             let mut client = Box::pin(run_client(common, command));
             // A brief command begins by reading its file on this thread. If that hangs, a signal that is not yet caught ends the process.
@@ -207,57 +209,6 @@ async fn end_after(mut terminate: Signal, heard: CancellationToken) {
         heard.cancel();
         tokio::time::sleep(STOP_TIMEOUT).await;
         std::process::exit(TERMINATED.into());
-    }
-}
-
-/// What to tell the user when a signal interrupts a command.
-fn interrupted(command: &Command) -> &'static str {
-    const PARTLY_DONE: &str =
-        "interrupted; what was in progress may still finish; run the same command again for the rest";
-    match command {
-        Command::Put(put) if !put.tree.recursive && put.paths.len() + usize::from(put.to.is_some()) < 3 => {
-            "interrupted; probably nothing was stored; run the same command again to resume"
-        }
-        Command::Put(_) | Command::Sync(_) | Command::Import(_) | Command::Rescue(_) => {
-            "interrupted; run the same command again to resume"
-        }
-        Command::Get(_) => {
-            "interrupted; run the same command again to resume (the beginning of a large file is kept in a hidden .part file)"
-        }
-        Command::Cp { .. } | Command::Mv(_) | Command::History(History::Purge(_)) => PARTLY_DONE,
-        Command::Rm(rm) if rm.recursive => PARTLY_DONE,
-        // For a single file, a second `undo` would take back the first.
-        Command::History(History::Undo(undo))
-            if undo.since.is_some() || undo.names.iter().all(|name| name.ends_with('/')) =>
-        {
-            PARTLY_DONE
-        }
-        Command::History(History::Undo(_)) => {
-            "interrupted; files may still be brought back, see `gossamer ls --versions`"
-        }
-        Command::Backup(action) => match **action {
-            args::BackupAction::Run { .. } => "interrupted; the backup goes on, see `gossamer backup ls`",
-            args::BackupAction::Get(_) | args::BackupAction::Restore(_) => {
-                "interrupted; run the same command again to resume"
-            }
-            _ => "interrupted",
-        },
-        Command::Bench(_) => "interrupted; `gossamer rm -r bench/` removes what was stored",
-        Command::Rm(_) => "interrupted; the files may still be removed, see `gossamer ls`",
-        Command::Recover(_) => "interrupted; the cluster may still be recovered, see `gossamer status`",
-        Command::Node(Node { action: Some(NodeAction::Drain(_)), .. }) => {
-            "interrupted; the cluster goes on with it, see `gossamer nodes`"
-        }
-        Command::Node(_) => "interrupted; the node may still be removed, see `gossamer nodes`",
-        Command::Config(_) => "interrupted; the setting may still be changed, see `gossamer config`",
-        Command::Disk(_) => "interrupted; the node goes on with the change, see `gossamer disk list`",
-        Command::Key(_) => "interrupted; the key may still be changed, see `gossamer key ls`",
-        Command::Hook(_) => "interrupted; the hook may still be changed, see `gossamer hook ls`",
-        Command::Mirror(_) => "interrupted; the mirror may still be changed, see `gossamer mirror ls`",
-        Command::Token(_) | Command::Queue(_) => {
-            "interrupted; the token may still be replaced, see `gossamer token`"
-        }
-        _ => "interrupted",
     }
 }
 
