@@ -315,6 +315,22 @@ pub const LEVELS: &[Level] = &[
         rows: b"bdeilnqwxyz",
         rules: THIRD_RULES,
     },
+    Level {
+        number: 4,
+        program: "0.4.0",
+        fields: &[
+            // Saves.
+
+            // Links.
+
+            // Rollback.
+
+            // Backups.
+        ],
+        outcomes: &[],
+        rows: b"",
+        rules: THIRD_RULES,
+    },
 ];
 
 /// Returns the number that stands for a level in messages between machines. It is 0 for the first level. So at that level, messages have no
