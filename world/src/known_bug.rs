@@ -1,6 +1,6 @@
-//! Bugs that other systems had. They are put back on purpose, to check that the simulation finds them.
+//! Bugs that this or other systems had. They are put back on purpose, to check that the simulation or the journeys find them.
 //!
-//! Without the cargo feature `known-bugs`, which only the simulation turns on, [`is_back`] is `false` at compile time. With
+//! Without the cargo feature `known-bugs`, which only these tests turn on, [`is_back`] is `false` at compile time. With
 //! the feature there is no bug either until [`bring_back`] names one, for the rest of the process.
 
 /// A known bug.
@@ -50,11 +50,27 @@ pub enum KnownBug {
     DrainedWithoutPlacement,
     /// An arbiter that misses nothing counts as holding everything when the voters change.
     ArbiterCountedAsWhole,
+    /// Undo since a moment takes the empty record with which a mount creates a file for that file's earlier state.
+    UnfinishedSaveIsFirstState,
+    /// Undo of a file brings back what a mount has stored in the middle of a save.
+    UnfinishedSaveIsPrevious,
+    /// Undo since a moment brings back journals that a mount has made and removed since.
+    JournalsRevived,
+    /// Undo since a moment does not count the files that were added since, and stay.
+    AddedFilesUncounted,
+    /// A rollback leaves the files that were added since its moment.
+    RollbackKeepsAddedFiles,
+    /// The backup with the highest log index counts as the newest, although a rehearsed restore has made it.
+    BackupsOrderedByIndex,
+    /// A new backup job prunes by the defaults, and not by the policy of the backups in its target.
+    RetentionForgotten,
+    /// The link to a deleted file shows the next file of that name.
+    LinkOutlivesFile,
 }
 
 impl KnownBug {
-    /// All known bugs.
-    pub const ALL: [KnownBug; 22] = [
+    /// Those that the simulation has to find. The others are listed in `testing/journeys/`.
+    pub const SIMULATED: [KnownBug; 22] = [
         KnownBug::AcknowledgedBeforeSync,
         KnownBug::BarrierBeforeClaim,
         KnownBug::SealedUnderAnotherMembership,

@@ -36,6 +36,7 @@ fn symptom(bug: KnownBug) -> &'static str {
         KnownBug::WriteOfEndedSession => "whose session had ended",
         KnownBug::TwoLeaseOwners => "two mounts trust",
         KnownBug::CopyInheritsOwner => "get mounted/app/log",
+        _ => unreachable!("{bug:?} has no symptom in the simulation"),
     }
 }
 
@@ -63,13 +64,14 @@ fn last_found_by(bug: KnownBug) -> u64 {
         KnownBug::FolderCountedTwice => 7,
         KnownBug::DrainedWithoutPlacement => 8,
         KnownBug::ArbiterCountedAsWhole => 9,
+        _ => 0,
     }
 }
 
 /// Looks for a seed that finds each bug; fails if a bug is not found.
 pub(crate) fn run(bug: Option<KnownBug>, seeds: Range<u64>) -> Result<ExitCode> {
     let mut all_found = true;
-    for bug in KnownBug::ALL.into_iter().filter(|other| bug.is_none_or(|bug| bug == *other)) {
+    for bug in KnownBug::SIMULATED.into_iter().filter(|other| bug.is_none_or(|bug| bug == *other)) {
         let found = std::iter::once(last_found_by(bug)).chain(seeds.clone()).find_map(|seed| {
             let why = match symptom(bug) {
                 LOST_COPY => run_drops(seed, bug)?,

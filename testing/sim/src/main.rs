@@ -114,8 +114,8 @@ fn range(text: &str) -> Result<Range<u64>> {
 }
 
 fn bug(name: &str) -> Result<KnownBug> {
-    let found = KnownBug::ALL.into_iter().find(|bug| format!("{bug:?}") == name);
-    found.with_context(|| format!("known bugs: {:?}", KnownBug::ALL))
+    let found = KnownBug::SIMULATED.into_iter().find(|bug| format!("{bug:?}") == name);
+    found.with_context(|| format!("known bugs: {:?}", KnownBug::SIMULATED))
 }
 
 fn main() -> Result<ExitCode> {
