@@ -28,7 +28,7 @@ impl v1::Command {
 
     /// Returns the folder out of which a mount removes or moves something. It gets a record if it would vanish otherwise.
     pub fn left_folder(&self) -> Option<&str> {
-        self.operation.as_ref().filter(|operation| operation.mount != 0)?;
+        self.operation.as_ref().filter(|operation| operation.mount != 0 && !operation.rolls_back)?;
         mount::parent(match self.kind.as_ref()? {
             Kind::Remove(remove) => &remove.name,
             Kind::CopyFile(copy) if copy.remove => &copy.from,

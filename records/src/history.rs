@@ -54,6 +54,17 @@ impl From<VersionId> for u64 {
     }
 }
 
+impl v1::FileRecord {
+    /// The attributes that a copy gets. A file stored from a stream has none: its last modification is the time when it was stored.
+    pub fn attributes_for_copy(&self) -> v1::Attributes {
+        self.attributes.unwrap_or(v1::Attributes {
+            modified_s: (self.modified_ms / 1000) as i64,
+            modified_ns: (self.modified_ms % 1000) as u32 * 1_000_000,
+            executable: false,
+        })
+    }
+}
+
 /// Returns the bucket of a name, without the slash.
 pub fn bucket_of(name: &str) -> &str {
     name.split_once('/').map_or(name, |(bucket, _)| bucket)

@@ -108,13 +108,15 @@ impl Client {
     ) -> Result<outcome::Kind, AskError> {
         match self.ask(queue, task, budget).await {
             Err(error) if error.code() == Some(Code::Invalid) && !self.has_history() => {
-                let (needed, program) = (level::HISTORY, level::program(level::HISTORY));
-                let why = format!(
-                    "this needs level {needed}, and so {program} on every machine; see `gossamer status`"
-                );
-                Err(budget.failed(Failure::new(Code::Refused, why)))
+                Err(budget.failed(lacks_level(level::HISTORY)))
             }
             answered => Ok(answered?.kind),
         }
     }
+}
+
+fn lacks_level(needed: u32) -> Failure {
+    let program = level::program(needed);
+    let why = format!("this needs level {needed}, and so {program} on every machine; see `gossamer status`");
+    Failure::new(Code::Refused, why)
 }

@@ -7,7 +7,7 @@
 //! - [`Session`]: changes `names`, and has [`Lease`]s, which `renewal`s keep
 //! - [`Edit`]: a change of a file, which `write` sends whole or as patches, or for which it will `revise` some chunks; [`Staged`]: chunks
 //!   that are sent ahead; `tree`: keeps the BLAKE3 of the whole true
-//! - `cluster`: what other programs ask about mounts
+//! - `cluster`: what other programs ask about mounts; `rollback`: the session in which a folder is rolled back
 //!
 //! # Invariants
 //! - No change of a session is applied after the cluster has ended it.
@@ -26,6 +26,7 @@ mod names;
 mod read;
 mod renewal;
 mod revise;
+mod rollback;
 mod session;
 mod stage;
 mod tree;
@@ -38,6 +39,8 @@ pub(crate) use file::is_symlink;
 pub use file::{Entry, File, Inode, Metadata, Xattrs};
 pub use gossamer_proto::mount::XATTR_BYTES;
 pub use names::Replace;
+#[doc(hidden)]
+pub use rollback::RollbackLease;
 pub use session::{Lease, Session, SessionId};
 pub use stage::Staged;
 pub use volume::{Change, Cursor, Feed, Space, Volume};

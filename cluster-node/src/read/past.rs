@@ -8,7 +8,7 @@ use gossamer_proto::{date, level, name};
 use super::serve::Server;
 use crate::rights;
 use crate::steal::answer::{Answer, definite, lacks_level, unavailable};
-use crate::storage::catalogue::past::PastError;
+use crate::storage::catalogue::past::{Differences, PastError};
 use crate::storage::kv::backend::BackendError;
 
 impl Server {
@@ -75,6 +75,17 @@ impl Server {
             read_history::Kind::AtMs(unix_ms) => Kind::Moment(past()?.moment_at(*unix_ms)?),
             read_history::Kind::SinceMs(unix_ms) => Kind::Moment(past()?.moment_since(*unix_ms)?),
             read_history::Kind::Snapshots(_) => Kind::Snapshots(self.snapshots(by)?),
+            read_history::Kind::Differences(_) if self.catalogue.level() < level::ROLLBACK => {
+                return Ok(lacks_level(level::ROLLBACK, "a rollback"));
+            }
+            read_history::Kind::Differences(v1::ListDifferences { folder, moment, after }) => {
+                let is_folder =
+                    folder.is_empty() || name::is_folder(folder) && name::check_scope(folder).is_ok();
+                let Some(moment) = moment.filter(|_| is_folder && name::check_prefix(after).is_ok()) else {
+                    return Ok(incomplete());
+                };
+                Kind::HistoryPage(Differences::check(&past()?, folder, &moment)?.list(after)?)
+            }
             read_history::Kind::Buckets(read) => Kind::Buckets(self.buckets(by, read)?),
         }))
     }
@@ -117,7 +128,9 @@ impl Server {
             PastError::BeforeHorizon { bucket, history } => {
                 definite(Code::Gone, format!("{error}: {}", reach(bucket, history)))
             }
-            PastError::Thinned | PastError::SnapshotRemoved => definite(Code::Gone, error),
+            PastError::Thinned | PastError::Gap(_) | PastError::Purged | PastError::SnapshotRemoved => {
+                definite(Code::Gone, error)
+            }
             PastError::Future(_) | PastError::OutsideSnapshot(_) => definite(Code::Invalid, error),
             PastError::Denied(missing) => match self.catalogue.access() {
                 Some(access) => rights::refused(&access.clients, by, missing),

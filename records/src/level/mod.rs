@@ -86,6 +86,9 @@ pub const QUICK_SWEEPS: u32 = 3;
 /// The first level at which a [placement](crate::placement) can spare nodes the content of large files.
 pub const PLACEMENT: u32 = 3;
 
+/// The first level at which a folder can be rolled back, and apply notes where history has gaps.
+pub const ROLLBACK: u32 = 4;
+
 /// What is new in a level, and the rules that are valid in it.
 #[derive(Debug)]
 pub struct Level {
@@ -324,7 +327,7 @@ pub const LEVELS: &[Level] = &[
             // Links.
 
             // Rollback.
-
+            ("Operation", &[60]),
             // Backups.
         ],
         outcomes: &[],

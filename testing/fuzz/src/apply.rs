@@ -172,8 +172,14 @@ fn command(script: &[u8], index: u64, membership: u64) -> v1::Command {
     let known_index = index.saturating_sub(number(2) % 64);
     let by = if script[0] & 128 != 0 { number(2) % 8 } else { 0 };
     let sequence = number(1) + number(2);
-    let operation =
-        v1::Operation { session, sequence, known_index, shared: number(3) % 2 == 1, by, mount: 0 };
+    let operation = v1::Operation {
+        session,
+        sequence,
+        known_index,
+        shared: number(3) % 2 == 1,
+        by,
+        ..Default::default()
+    };
     // Sender 0 is the leader, whose commands have no operation.
     v1::Command { operation: (!script[3].is_multiple_of(4)).then_some(operation), kind: Some(kind) }
 }

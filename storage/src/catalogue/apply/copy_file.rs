@@ -53,19 +53,17 @@ pub(super) fn transfer(
         false => (references::copy(source), source.posix.and_then(v1::Posix::for_copy)),
     };
     // An object that everybody may read loses that permission when it is copied or moved to another bucket. A rename within the bucket
-    // keeps it, and so does undo.
-    let stays = copy.from == copy.to || (copy.remove && bucket_of(&copy.from) == bucket_of(&copy.to));
+    // keeps it, and so does undo. A rollback publishes nothing.
+    let stays = match context.rolls_back {
+        true => replaced.is_some_and(|replaced| object::is_public(&replaced.object)),
+        false => copy.from == copy.to || (copy.remove && bucket_of(&copy.from) == bucket_of(&copy.to)),
+    };
     let record = v1::FileRecord {
         version: context.at.index,
         ordinal: context.ordinal,
         modified_ms: context.now_ms,
         by: draft.name_of(context.by),
-        // A file stored from a stream has no attributes. Its last modification is the time when it was stored.
-        attributes: source.attributes.or(Some(v1::Attributes {
-            modified_s: (source.modified_ms / 1000) as i64,
-            modified_ns: (source.modified_ms % 1000) as u32 * 1_000_000,
-            executable: false,
-        })),
+        attributes: Some(source.attributes_for_copy()),
         object: if stays { source.object.clone() } else { object::closed(&source.object) },
         posix: posix.map(|posix| v1::Posix { changed_s: 0, changed_ns: 0, ..posix }),
         // A copy gets its own S3 version id and lock.

@@ -176,8 +176,16 @@ impl Draft<'_> {
                 return Ok(Applied::Invalid);
             }
             let (by, mount) = command.operation.as_ref().map_or((MEMBER, 0), |it| (it.by, it.mount));
-            let context =
-                CommandContext { at: entry.at, ordinal, now_ms: batch.now_ms, agreed_ms, by, mount };
+            let rolls_back = command.operation.as_ref().is_some_and(|it| it.rolls_back);
+            let context = CommandContext {
+                at: entry.at,
+                ordinal,
+                now_ms: batch.now_ms,
+                agreed_ms,
+                by,
+                mount,
+                rolls_back,
+            };
             command::apply(self, context, command, verified.contains(&(entry.at.index, ordinal)))
         });
         each.collect()

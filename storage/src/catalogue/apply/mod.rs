@@ -59,6 +59,8 @@ struct CommandContext {
     by: u64,
     /// The mount session that has sent it, or 0.
     mount: u64,
+    /// Whether that session is a rollback's.
+    rolls_back: bool,
 }
 
 impl CommandContext {

@@ -27,5 +27,7 @@ pub(super) fn apply(draft: &mut Draft<'_>, raise: &v1::Raise) -> Result<(), Back
     if draft.head.has_history() && draft.head.globals.timeline.is_none() {
         timeline::begin(draft);
     }
+    // Lower levels do not note their purges.
+    timeline::note_purge(draft);
     Ok(())
 }

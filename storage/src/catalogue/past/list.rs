@@ -20,7 +20,7 @@ use crate::catalogue::rows::old::{self, Old, Retainer};
 use crate::kv::backend::{BackendError, prefix_end};
 
 /// Number of rows after which a page ends. Apply waits meanwhile, for some milliseconds.
-const VISITS_PER_PAGE: usize = 4096;
+pub(super) const VISITS_PER_PAGE: usize = 4096;
 /// Number of old records of a name that are visited one by one, before a binary search takes over.
 const LINEAR_SEARCH_RECORDS: usize = 16;
 

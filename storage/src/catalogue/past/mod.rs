@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //! - [`Past`]: the entry point; `moment`: times and snapshots, and whether their states are complete; `file`: one record
-//! - `list`: pages of records; `walk`: visits names in order
+//! - `list`: pages of records; [`Differences`]: what a rollback changes; `walk`: visits names in order
 //! - `due`: what the leader has to release; `recent`: records that running downloads may still need
 //! - `reach`: how far undo reaches back; `releasable`: the space that it holds; `damaged`: records that lack chunks
 //!
@@ -11,6 +11,7 @@
 //! - Snapshots and S3 versions need the right to read. What undo retains needs the right to write, too. Guests and links get none of it.
 
 mod damaged;
+mod differences;
 mod due;
 mod file;
 mod list;
@@ -34,6 +35,7 @@ use super::rows::{bucket, noncurrent, snapshot};
 use crate::kv::backend::{BackendError, after, prefix_end};
 use crate::kv::transaction::Transaction;
 pub use damaged::Damaged;
+pub use differences::Differences;
 pub use reach::Reach;
 pub use releasable::Releasable;
 
@@ -59,6 +61,14 @@ pub enum PastError {
         "this moment is no longer complete, because a file was rewritten very often; the beginning of its minute is"
     )]
     Thinned,
+    /// A burst may have dropped the record that this name had at a log index.
+    #[error(
+        "what {0} held at this log index is forgotten, because it was rewritten very often; give a time instead"
+    )]
+    Gap(String),
+    /// A purge may have dropped records of this state.
+    #[error("this state may be incomplete, because of a later purge (see `gossamer audit`)")]
+    Purged,
     /// Recent changes have no time yet.
     #[error(
         "recent changes have no time yet, because the clocks of the machines do not agree or were set back"

@@ -43,6 +43,8 @@ pub(in super::super) struct Old {
     pub ending: v1::Ending,
     pub retainer: Retainer,
     pub is_purged: bool,
+    /// The next record of its name was dropped in a burst.
+    pub precedes_gap: bool,
 }
 
 impl Old {
@@ -72,12 +74,19 @@ impl Old {
     }
 
     pub(in super::super) fn encode(self) -> Bytes {
-        let Old { record, ending, retainer, is_purged } = self;
+        let Old { record, ending, retainer, is_purged, precedes_gap } = self;
         let snapshot = if let Retainer::Snapshot(number) = retainer { number } else { 0 };
         let retainer = v1::Retainer::from(retainer).into();
-        v1::OldRecord { record: Some(record), ending: Some(ending), retainer, snapshot, is_purged }
-            .encode_to_vec()
-            .into()
+        v1::OldRecord {
+            record: Some(record),
+            ending: Some(ending),
+            retainer,
+            snapshot,
+            is_purged,
+            precedes_gap,
+        }
+        .encode_to_vec()
+        .into()
     }
 }
 
@@ -95,7 +104,7 @@ pub(in super::super) fn decode(value: Bytes) -> Result<Old, BackendError> {
         v1::Retainer::None => return Err(wrong()),
     };
     let (record, ending) = row.record.zip(row.ending).ok_or_else(wrong)?;
-    Ok(Old { record, ending, retainer, is_purged: row.is_purged })
+    Ok(Old { record, ending, retainer, is_purged: row.is_purged, precedes_gap: row.precedes_gap })
 }
 
 pub(in super::super) fn find(

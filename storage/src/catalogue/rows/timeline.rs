@@ -38,6 +38,9 @@ pub(in super::super) struct Timeline {
     /// Since when the agreed time has been behind `last_ms`.
     #[prost(uint64, optional, tag = "9")]
     pub behind_since_ms: Option<u64>,
+    /// No later entry has purged a record, or dropped a lost one. From level 4 on.
+    #[prost(uint64, tag = "10")]
+    pub last_purge: u64,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -93,5 +96,23 @@ impl Timeline {
         let later = txn.scan(&key(unix_ms.saturating_add(MINUTE_MS)), &key(u64::MAX), 1)?.pop();
         let later: Minute = message(later.unwrap_or_default().1, "a minute")?;
         Ok(Some(moment(later.ticks.first().map_or(self.last, |tick| tick.index), wanted)))
+    }
+
+    /// Returns the earliest complete state of a second that includes the entry `index`. `None` if no change has a time after it.
+    pub(in super::super) fn first_moment_from(
+        &self,
+        txn: &Transaction<'_>,
+        index: u64,
+    ) -> Result<Option<v1::Moment>, BackendError> {
+        let mut seconds = self.first_ms.div_ceil(1000)..self.last_ms / 1000 + 2;
+        let mut found = None;
+        while !seconds.is_empty() {
+            let middle = seconds.start.midpoint(seconds.end);
+            match self.moment(txn, 1000 * middle)?.filter(|moment| moment.index >= index) {
+                Some(moment) => (found, seconds.end) = (Some(moment), middle),
+                None => seconds.start = middle + 1,
+            }
+        }
+        Ok(found)
     }
 }

@@ -4,14 +4,14 @@
 //! so it goes on if the file is deleted and made again.
 
 use gossamer_records::history::MINUTE_MS;
-use gossamer_records::v1;
+use gossamer_records::{level, v1};
 use prost::Message;
 
 use super::{retain, timeline};
 use crate::catalogue::apply::CommandContext;
 use crate::catalogue::apply::draft::Draft;
 use crate::catalogue::rows::burst::{self, Burst};
-use crate::catalogue::rows::old;
+use crate::catalogue::rows::old::{self, Old};
 use crate::kv::backend::BackendError;
 
 /// Number of records at the beginning of a burst that are all retained.
@@ -49,7 +49,20 @@ pub(super) fn note(
     if before.spans_second {
         timeline::mark_incomplete(draft, before.ended_ms, &dispensable)?;
     }
+    mark_gap(draft, name, before.version)?;
     retain::discard(draft, name, &dispensable)
+}
+
+/// Marks the predecessor of a record that is dropped. Otherwise the name would seem not to have existed meanwhile.
+fn mark_gap(draft: &mut Draft<'_>, name: &str, dropped: u64) -> Result<(), BackendError> {
+    if draft.head.globals.level() < level::ROLLBACK {
+        return Ok(());
+    }
+    let Some(last) = old::newest_upto(&draft.txn, name, dropped - 1)?.filter(|last| !last.precedes_gap)
+    else {
+        return Ok(());
+    };
+    draft.set(old::key(name, last.record.version), Old { precedes_gap: true, ..last }.encode())
 }
 
 /// Ends the burst of a name if its last record is dropped.

@@ -63,6 +63,9 @@ pub(super) fn apply(
         (Kind::Purge(purge), Applied::Released(_)) => purge.after.is_none(),
         _ => false,
     };
+    if matches!(kind, Kind::Purge(_) | Kind::DropLost(_)) {
+        timeline::note_purge(draft);
+    }
     if is_audited {
         audit(draft, context, kind.clone())?;
     }

@@ -35,7 +35,13 @@ pub(super) fn ended(
         by: draft.name_of(context.by),
         kind: kind.into(),
     };
-    Old { record: record.clone(), ending, retainer: Retainer::Versioning, is_purged: false }
+    Old {
+        record: record.clone(),
+        ending,
+        retainer: Retainer::Versioning,
+        is_purged: false,
+        precedes_gap: false,
+    }
 }
 
 /// Ends a current record that does not stay as an S3 version.

@@ -2,7 +2,7 @@
 //! never expires early.
 
 use gossamer_records::history::{DAY_MS, MINUTE_MS};
-use gossamer_records::v1;
+use gossamer_records::{level, v1};
 use prost::Message;
 
 use super::RECORDS_PER_COMMAND;
@@ -27,6 +27,13 @@ pub(in super::super) fn begin(draft: &mut Draft<'_>) {
         ..Timeline::default()
     };
     draft.head.globals.timeline = Some(timeline);
+}
+
+/// Notes that records may be missing from the states before the entry being applied, although no horizon says so.
+pub(in super::super) fn note_purge(draft: &mut Draft<'_>) {
+    if draft.head.globals.level() >= level::ROLLBACK {
+        draft.head.globals.timeline.get_or_insert_default().last_purge = draft.index;
+    }
 }
 
 /// Notes that the entry being applied changes a file.

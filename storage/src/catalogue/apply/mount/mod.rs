@@ -71,7 +71,7 @@ pub(super) fn refusal(
     if let Some(refused) = moved.find_map(|folder| sessions.overlapping(context.mount, folder)) {
         return Ok(Some(refused.into()));
     }
-    let Some(own) = own else { return Ok(None) };
+    let Some(own) = own.filter(|_| !context.rolls_back) else { return Ok(None) };
     Ok(folders::refusal(&draft.txn, &own.folder, command)?.map(Applied::from))
 }
 

@@ -1,0 +1,154 @@
+//! Compares a folder with one of its past states (ADR 82).
+//!
+//! # Invariant
+//! A name is listed as added only if it had no record at that moment. If its record may just be forgotten, the listing fails, because a
+//! rollback would delete the file.
+
+use gossamer_records::history::bucket_of;
+use gossamer_records::limits::LIST_PAGE;
+use gossamer_records::object;
+use gossamer_records::v1::{self, EndingKind, command, history_change};
+
+use super::file::listed;
+use super::list::VISITS_PER_PAGE;
+use super::walk::{self, Walk};
+use super::{Past, PastError, moment};
+use crate::catalogue::client_keys::Missing;
+use crate::catalogue::rows::old::{self, Old};
+use crate::catalogue::rows::{bucket, change};
+use crate::kv::backend::{BackendError, prefix_end};
+
+/// A folder and a moment of which it was checked that they can be compared.
+pub struct Differences<'a> {
+    past: &'a Past<'a>,
+    folder: &'a str,
+    index: u64,
+    /// Snapshots and the timeline vouch for their states. Any other may lie within a burst.
+    may_have_gaps: bool,
+    /// Names whose record of that moment may have been dropped as lost.
+    lost_names: Vec<String>,
+}
+
+impl<'a> Differences<'a> {
+    /// Fails unless the requester may read the whole folder at that moment, and nothing of it has expired or was purged.
+    pub fn check(past: &'a Past<'a>, folder: &'a str, moment: &v1::Moment) -> Result<Self, PastError> {
+        let needed = moment::rights(moment);
+        past.check_sees_history()?;
+        if !past.access.clients.has_all(past.by, needed, folder) {
+            return Err(PastError::Denied(Missing::Rights(needed, folder.to_owned())));
+        }
+        let mut differences =
+            Differences { past, folder, index: moment.index, may_have_gaps: false, lost_names: Vec::new() };
+        let notes = differences.read_notes()?;
+        if moment.snapshot == 0 {
+            if past.head.applied.at.is_none_or(|at| at.index < moment.index) {
+                return Err(PastError::Future(moment.index));
+            }
+            past.check_horizon(moment.index, folder)?;
+            let next = past.head.timeline().first_moment_from(&past.txn, moment.index)?;
+            differences.may_have_gaps = next.is_none_or(|next| next.index != moment.index);
+            differences.check_purges(&notes, next)?;
+        } else {
+            past.check_moment(moment, folder)?;
+        }
+        differences.lost_names.extend(notes.iter().filter_map(|note| match history_change_of(note)? {
+            history_change::Kind::DropLost(lost) if lost.version <= moment.index => Some(lost.name.clone()),
+            _ => None,
+        }));
+        Ok(differences)
+    }
+
+    /// Returns the noted changes, if there may be a purge since the moment among them.
+    fn read_notes(&self) -> Result<Vec<v1::NotedChange>, BackendError> {
+        if self.past.head.timeline().last_purge <= self.index {
+            return Ok(Vec::new());
+        }
+        let rows = self.past.txn.scan(&[change::KIND], &prefix_end(&[change::KIND]), usize::MAX)?;
+        rows.into_iter().map(|(_, value)| change::decode(value)).collect()
+    }
+
+    /// `next` is the first moment that is not before the compared one.
+    fn check_purges(&self, notes: &[v1::NotedChange], next: Option<v1::Moment>) -> Result<(), PastError> {
+        let is_purged = notes.iter().any(|note| match history_change_of(note) {
+            Some(history_change::Kind::Purge(v1::Purge { scope, upto, .. })) => {
+                let is_around = (scope.is_empty() || scope.ends_with('/')) && self.folder.starts_with(scope);
+                *upto > self.index && (is_around || scope.starts_with(self.folder))
+            }
+            _ => false,
+        });
+        let oldest = notes.iter().min_by_key(|note| note.number);
+        let may_be_forgotten = oldest.is_some_and(|oldest| {
+            oldest.number > 1 && next.is_none_or(|next| oldest.unix_ms + 1000 >= next.unix_ms)
+        });
+        if is_purged || may_be_forgotten { Err(PastError::Purged) } else { Ok(()) }
+    }
+
+    /// Lists the differences among the next names. A page ends after a limited number of names, even if none of them differs.
+    pub fn list(&self, after: &str) -> Result<v1::HistoryPage, PastError> {
+        let range = walk::beginning_with(self.folder);
+        let mut walk = Walk::new(&self.past.txn, old::KIND, &range.end);
+        let mut from = walk::after_name(after).max(range.start);
+        let mut entries = Vec::new();
+        let mut visits = 0;
+        while let Some(name) = walk.next(&from)? {
+            entries.extend(self.compare(&mut walk, &name)?);
+            visits += 1;
+            if entries.len() == LIST_PAGE || visits == VISITS_PER_PAGE {
+                return Ok(v1::HistoryPage {
+                    entries,
+                    next: Some(v1::HistoryCursor { name, version: None }),
+                });
+            }
+            from = walk::after_name(&name);
+        }
+        Ok(v1::HistoryPage { entries, next: None })
+    }
+
+    fn compare(&self, walk: &mut Walk<'_>, name: &str) -> Result<Option<v1::ListedVersion>, PastError> {
+        let current = walk.current(name)?;
+        if current.as_ref().is_some_and(|current| current.version <= self.index) {
+            return Ok(None);
+        }
+        let current_version = current.as_ref().map_or(0, |current| current.version);
+        let record = match walk.version_below(name, self.index + 1)?.map(old::decode).transpose()? {
+            Some(old) if old.was_current_at(self.index) => {
+                Some(old.record).filter(|then| !current.is_some_and(|current| is_same(then, &current)))
+            }
+            _ if self.lost_names.iter().any(|lost| lost == name) => None,
+            Some(earlier) if self.precedes_gap(name, &earlier)? => {
+                return Err(PastError::Gap(name.to_owned()));
+            }
+            _ => current,
+        };
+        Ok(record.map(|record| v1::ListedVersion { current_version, ..listed(name, record) }))
+    }
+
+    /// Whether the successor of a record that ended before the moment may have been current then.
+    fn precedes_gap(&self, name: &str, earlier: &Old) -> Result<bool, BackendError> {
+        let lacks_successor = earlier.precedes_gap || earlier.ending.kind() == EndingKind::Replaced;
+        if !self.may_have_gaps || !lacks_successor || earlier.is_purged {
+            return Ok(false);
+        }
+        // Before the horizon, successors have expired.
+        Ok(earlier.ending.index >= bucket::get(&self.past.txn, bucket_of(name))?.horizon)
+    }
+}
+
+fn history_change_of(note: &v1::NotedChange) -> Option<&history_change::Kind> {
+    match note.command.as_ref()?.kind.as_ref()? {
+        command::Kind::History(change) => change.kind.as_ref(),
+        _ => None,
+    }
+}
+
+/// Whether a rollback to `then` would change nothing but inode and ctime. It never makes a file public.
+fn is_same(then: &v1::FileRecord, current: &v1::FileRecord) -> bool {
+    let mode_and_owner = |record: &v1::FileRecord| {
+        record.posix.and_then(v1::Posix::for_copy).map(|posix| (posix.mode, posix.uid, posix.gid))
+    };
+    then.blake3 == current.blake3
+        && then.attributes_for_copy() == current.attributes_for_copy()
+        && mode_and_owner(then) == mode_and_owner(current)
+        && then.xattrs == current.xattrs
+        && (then.object == current.object || object::closed(&then.object) == current.object)
+}
