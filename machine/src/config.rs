@@ -8,7 +8,6 @@ use std::time::Duration;
 use gossamer_proto::address::{AddressError, Listen};
 use gossamer_proto::certificate::Certificate;
 use gossamer_proto::token::Token;
-use gossamer_web::Words;
 
 use crate::Events;
 pub use crate::servers::registry::RegistrySettings;
@@ -51,8 +50,8 @@ pub struct Config {
     pub provision: crate::provision::Wishes,
     /// How the cluster finds others, unless it knows that already.
     pub registry: Option<RegistrySettings>,
-    /// How the page describes the cluster and parses input. Without it there is no page.
-    pub words: Option<Arc<dyn Words>>,
+    /// Whether its queue server serves the page.
+    pub has_page: bool,
     /// Makes [`Role::Up`] stand in for a MinIO server.
     pub minio: Option<crate::minio::Mode>,
     /// Receives what the user should know.

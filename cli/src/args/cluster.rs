@@ -165,7 +165,7 @@ pub(crate) struct Login {
 }
 
 /// What a key may do. Each option may be given several times.
-#[derive(Args, Debug)]
+#[derive(Args, Clone, Debug)]
 pub(crate) struct Grants {
     /// Let it list and read what is in a bucket or folder (trips/2026/), a file, or everything (/)
     #[arg(long, value_name = "FOLDER/")]

@@ -13,7 +13,6 @@ mod history;
 mod import;
 pub(crate) mod minio;
 mod mount;
-pub(crate) mod number;
 mod overview;
 mod people;
 pub(crate) mod secret;
@@ -29,6 +28,7 @@ use std::time::Duration;
 
 use clap::parser::ValueSource;
 use clap::{Args, CommandFactory, FromArgMatches, Parser};
+pub(crate) use gossamer_actions::text::number;
 use gossamer_proto::address;
 
 use crate::epilogue::Epilogue;

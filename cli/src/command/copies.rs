@@ -5,8 +5,7 @@ use std::time::Duration;
 use gossamer_client::{AskError, Client, DrainProgress};
 use gossamer_proto::health::connected_reports;
 use gossamer_proto::limits::{CLIENT_PATIENCE, RPC};
-use gossamer_proto::setting::{Setting, SettingError};
-use gossamer_proto::typed;
+use gossamer_proto::setting::Setting;
 use gossamer_proto::v1::Description;
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
@@ -17,9 +16,6 @@ use crate::failure::{FAILED, Failure, UNAVAILABLE};
 use crate::question;
 use crate::show::{self, size, tell};
 
-/// The word for `copies 0`.
-pub(super) const ALL: &str = "all";
-
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Time between two lines of progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
@@ -29,15 +25,6 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 struct Drained {
     id: u64,
     drained: bool,
-}
-
-/// Reads a value of the setting `copies`.
-pub(super) fn parse(value: &str) -> Result<u64, String> {
-    let value = typed::plain(value);
-    if value == ALL {
-        return Ok(0);
-    }
-    value.parse().ok().filter(|copies| *copies > 0).ok_or_else(|| SettingError::Copies.to_string())
 }
 
 /// Asks the user if the cluster is to keep fewer copies than now.

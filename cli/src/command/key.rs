@@ -1,26 +1,22 @@
 //! `gossamer key`: keys of people and programs, and what each may do.
 
-use std::collections::BTreeMap;
-
+pub(super) use gossamer_actions::rights::date;
+use gossamer_actions::rights::{TypedRights, scope};
+pub(super) use gossamer_actions::text::name::shown;
 use gossamer_broker::topic;
-use gossamer_client::json::read_time;
 use gossamer_client::{AskError, Client, KeyInfo};
-use gossamer_proto::date::read_iso8601;
-use gossamer_proto::rights::{self, EVERYTHING, GRANTS_AT_ONCE, GUESTS_NAME, Rights, TOPICS, is_login};
-use gossamer_proto::typed;
+use gossamer_proto::rights::{self, GRANTS_AT_ONCE, GUESTS_NAME, Rights, is_login};
 use gossamer_proto::{hex, name};
 use gossamer_world::World;
 use gossamer_world::text_file;
 use serde::Serialize;
 
 use super::left_behind::Report;
-use super::{bad_name, client_of, credential, own_client};
+use super::{client_of, credential, own_client};
 use crate::args::{Common, Grants, KeyAction, Login};
 use crate::failure::{Failure, USAGE};
 use crate::show::{self, size, table, tell};
 use crate::whereabouts::{self, ClusterAccess};
-
-const DAY_MS: u64 = 24 * 3600 * 1000;
 
 /// A new key in JSON. Fields are only ever added.
 #[derive(Serialize)]
@@ -247,39 +243,8 @@ impl Row {
 
 /// What the options grant, once for each scope.
 pub(super) fn rights(given: &Grants) -> Result<Vec<(String, Rights)>, Failure> {
-    let options = [(&given.read, Rights::READ), (&given.write, Rights::WRITE), (&given.own, Rights::OWN)];
-    let mut all: BTreeMap<String, Rights> = BTreeMap::new();
-    for (folders, rights) in options {
-        for folder in folders {
-            let known = all.entry(scope(folder)?).or_default();
-            *known = *known | rights;
-        }
-    }
-    for filter in &given.topics {
-        if !topic::is_filter(filter) || topic::shared(filter).is_some() {
-            return Err(usage(format!("--topics {filter}: write a topic such as home/1, home/+ or home/#")));
-        }
-        let known = all.entry(format!("{TOPICS}{filter}")).or_default();
-        *known = *known | Rights::READ | Rights::WRITE;
-    }
-    Ok(all.into_iter().collect())
-}
-
-/// The scope that a person means. A word without a slash could be a bucket or a file, so it is refused.
-pub(super) fn scope(given: &str) -> Result<String, Failure> {
-    let given = typed::bare(given);
-    if given == "/" {
-        return Ok(EVERYTHING.to_owned());
-    }
-    // Scopes of topics are accepted in the form that `key ls` shows, for --revoke.
-    if rights::topics_of(given).is_some() {
-        return Ok(given.to_owned());
-    }
-    if !given.contains('/') {
-        return Err(usage(format!("{given}: write {given}/ for the bucket, or files/{given} for the file")));
-    }
-    name::check_scope(given).map_err(|error| bad_name(given, &error))?;
-    Ok(given.to_owned())
+    let Grants { read, write, own, topics } = given.clone();
+    Ok(TypedRights { read, write, own, topics }.parse()?)
 }
 
 /// Whether a right in `scope` still holds in a place that somebody meant with `revoked`, which may be a folder without its last slash.
@@ -291,31 +256,11 @@ fn overlaps(scope: &str, revoked: &str) -> bool {
         || scope.strip_prefix(revoked).is_some_and(|rest| rest.starts_with('/'))
 }
 
-/// A scope as it is typed.
-pub(super) fn shown(scope: &str) -> &str {
-    if scope == EVERYTHING { "/" } else { scope }
-}
-
 fn check_count(count: usize) -> Result<(), Failure> {
     if count <= GRANTS_AT_ONCE {
         return Ok(());
     }
     Err(usage(format!("{count} folders; at most {GRANTS_AT_ONCE} at once, more with `gossamer key grant`")))
-}
-
-/// The end of a day in UTC, or a time, in milliseconds since 1970.
-pub(super) fn date(given: &str) -> Result<u64, Failure> {
-    let given = typed::bare(given);
-    let is_day = !given.contains(['T', 't', ' ']);
-    let unix_ms = if is_day {
-        read_time(&format!("{given}T00:00:00Z"))
-    } else {
-        read_time(given).or_else(|| read_iso8601(given))
-    };
-    let unix_ms = unix_ms.ok_or_else(|| {
-        usage(format!("--until {given}: write a day such as 2027-03-31, or 2027-03-31T18:00:00Z"))
-    })?;
-    Ok(unix_ms + if is_day { DAY_MS } else { 0 })
 }
 
 pub(super) fn failed(error: AskError) -> Failure {
@@ -347,48 +292,6 @@ mod tests {
         ] {
             assert_eq!(overlaps(scope, revoked), expected, "{scope} {revoked}");
         }
-    }
-
-    /// A folder may be given several times, and a word without a slash is not guessed at. A day lasts until its end.
-    #[test]
-    fn typed_rights_and_dates() {
-        let grants = |read: &[&str], write: &[&str]| {
-            let all = |given: &[&str]| given.iter().map(|one| (*one).to_owned()).collect();
-            rights(&Grants {
-                read: all(read),
-                write: all(write),
-                own: Vec::new(),
-                topics: vec!["a/+".into()],
-            })
-        };
-        let both = Rights::READ | Rights::WRITE;
-        assert_eq!(
-            grants(&["trips/", "/"], &["trips/", "trips/a"]).unwrap(),
-            [
-                (String::new(), Rights::READ),
-                ("$topics/a/+".into(), both),
-                ("trips/".into(), both),
-                ("trips/a".into(), Rights::WRITE)
-            ]
-        );
-        assert!(grants(&["trips"], &[]).unwrap_err().message.contains("trips/ for the bucket"));
-        assert!(grants(&["trips//"], &[]).is_err() && grants(&["a/b"], &[]).is_err());
-        assert_eq!(date("1970-01-02").unwrap(), 2 * DAY_MS);
-        for time in [
-            "1970-01-02T00:00:01Z",
-            "1970-01-02 00:00:01",
-            "1970-01-02T02:00:01+0200",
-            "1970-01-02 02:00:01+02:00",
-            "1970-01-02T05:30:01.000+05:30",
-            "1970-01-01T19:00:01-05:00",
-        ] {
-            assert_eq!(date(time).unwrap(), DAY_MS + 1000, "{time}");
-        }
-        assert!(
-            date("soon").is_err()
-                && date("2027-13-01").is_err()
-                && date("2027-01-01T00:00:00+99:00").is_err()
-        );
     }
 
     /// A lost answer is explained if the command has ended its own key, and only then.

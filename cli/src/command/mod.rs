@@ -41,7 +41,6 @@ mod mounts;
 mod nodes;
 mod noise;
 mod other_clusters;
-mod page;
 mod ping;
 mod prefix;
 mod publish;
@@ -90,7 +89,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
 use crate::args::{Arguments, Command, Common, Drip, DripAction, Node, NodeAction};
-use crate::failure::{FAILED, Failure, INTERRUPTED, REFUSED, TERMINATED, USAGE};
+use crate::failure::{FAILED, Failure, INTERRUPTED, REFUSED, TERMINATED};
 use crate::show::progress::WaitReporter;
 use crate::{args, show, whereabouts};
 
@@ -341,13 +340,5 @@ fn full_entry(given: &str) -> Result<String, Failure> {
 }
 
 fn bad_name(given: &str, error: &NameError) -> Failure {
-    // A very long name would hide the reason.
-    let (shown, rest) = match given.char_indices().nth(MAX_NAME_CHARS) {
-        Some((end, _)) => (&given[..end], "…"),
-        None => (given, ""),
-    };
-    Failure::new(USAGE, format!("{shown:?}{rest}: {error}"))
+    gossamer_actions::text::name::refuse(given, error).into()
 }
-
-/// Characters of a bad name that are repeated in the error.
-const MAX_NAME_CHARS: usize = 60;

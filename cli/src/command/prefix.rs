@@ -1,5 +1,6 @@
 //! The prefix that `ls` and `du` take, and how prefixes are named in messages.
 
+pub(super) use gossamer_actions::text::name::first_of;
 use gossamer_client::Client;
 use gossamer_proto::name::{self, DEFAULT_BUCKET};
 
@@ -20,12 +21,6 @@ pub(super) fn complete(given: Option<&str>) -> Result<String, Failure> {
         .and_then(|()| name::check_prefix(&prefix))
         .map_err(|error| Failure::new(USAGE, format!("{prefix:?}: {error}")))?;
     Ok(prefix)
-}
-
-/// Names the first of several files or folders, as in `trips/ and 2 more`.
-pub(super) fn first_of(names: &[impl AsRef<str>]) -> String {
-    let first = super::key::shown(names.first().map_or("", AsRef::as_ref));
-    if names.len() > 1 { format!("{first} and {} more", names.len() - 1) } else { first.to_owned() }
 }
 
 /// Says on standard error that no name begins with the prefix, and what may have been meant.

@@ -1,14 +1,12 @@
 //! `gossamer node` and `gossamer queue`, which run a single server, and what they share with `up` and `dev`.
 
 use std::path::PathBuf;
-use std::sync::Arc;
 
 use futures_util::TryFutureExt;
 use gossamer_machine::config::{GivenToken, Ports, Role, Tuning};
 use gossamer_machine::{Config, Events, Machine, place};
 use tokio_util::sync::CancellationToken;
 
-use super::page::CommandLine;
 use super::registry;
 use super::signals::until_signal;
 use crate::args::{self, Common, Node, Queue};
@@ -64,7 +62,7 @@ pub(super) async fn run(machine: Machine) -> Result<(), Failure> {
 /// The default settings, for a machine that speaks through the command line.
 pub(super) fn defaults(role: Role, dir: PathBuf) -> Config {
     let events = Events::to(show::machine::event);
-    Config { role, dir, words: Some(Arc::new(CommandLine)), events, ..Config::default() }
+    Config { role, dir, has_page: true, events, ..Config::default() }
 }
 
 /// The [`defaults`], with the options of every command.

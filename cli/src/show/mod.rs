@@ -11,13 +11,13 @@ pub(crate) mod machine;
 pub(crate) mod output;
 pub(crate) mod progress;
 pub(crate) mod qr;
-pub(crate) mod size;
 pub(crate) mod table;
 mod tell;
 pub(crate) mod width;
 
 use std::io::{self, Write};
 
+pub(crate) use gossamer_actions::text::size;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use serde::Serialize;
 pub(crate) use tell::{flush, never_block, tell, tell_safe};

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use gossamer_actions::health::Summary;
 use gossamer_client::best_informed;
 use gossamer_client::endpoints::{Endpoint, Endpoints, Reach, machine_host};
 use gossamer_proto::channel::Body;
@@ -17,7 +18,6 @@ use tokio::time::Instant;
 use crate::answer::json;
 use crate::page::Page;
 use crate::refusal::Refusal;
-use crate::words::Health;
 
 /// How long a description is cached. Every open page asks each second.
 const CACHE_TTL: Duration = Duration::from_millis(500);
@@ -31,7 +31,7 @@ pub(crate) struct DescriptionCache(Mutex<Option<(Instant, Description)>>);
 struct ClusterResponse<'a> {
     name: &'a str,
     version: &'a str,
-    health: Health,
+    health: Summary,
     machines: Vec<Machine<'a>>,
     /// The URLs of the page that outlive each machine, the best one first.
     urls: Vec<String>,
@@ -130,7 +130,7 @@ impl Page {
 
     pub(crate) async fn show_cluster(&self, peer: Peer) -> Result<Response<Body>, Refusal> {
         let description = self.description().await?;
-        let health = self.words.health(&description);
+        let health = Summary::of(&description);
         let best = best_informed(&description);
         let stored = reports(&description).map(|report| report.stored_bytes).max();
         Ok(json(&ClusterResponse {

@@ -1,5 +1,6 @@
 //! Keys and settings for other programs, as `gossamer connect` makes them.
 
+use gossamer_actions::rights::TypedRights;
 use gossamer_client::programs::Request;
 use gossamer_proto::channel::Body;
 use hyper::Response;
@@ -11,7 +12,6 @@ use crate::page::Page;
 use crate::refusal::Refusal;
 use crate::route::Call;
 use crate::session::Session;
-use crate::words::TypedRights;
 
 /// A misspelled field is refused, because a key without named rights gets the widest.
 #[derive(Deserialize)]
@@ -29,8 +29,7 @@ impl Page {
         session: &Session,
         request: ConnectRequest,
     ) -> Result<Response<Body>, Refusal> {
-        let grants =
-            request.rights.map(|typed| self.words.rights(&typed)).transpose().map_err(Refusal::invalid)?;
+        let grants = request.rights.map(|typed| typed.parse()).transpose()?;
         if grants.as_ref().is_some_and(Vec::is_empty) {
             return Err(Refusal::invalid("say what the key may do, or leave `rights` out"));
         }

@@ -1,5 +1,6 @@
 //! Keys of people and programs, as `gossamer key` has them. The cluster decides who may change what.
 
+use gossamer_actions::rights::{TypedRights, date, scope};
 use gossamer_client::KeyInfo;
 use gossamer_proto::channel::Body;
 use gossamer_proto::rights::{EVERYTHING, Rights};
@@ -11,7 +12,6 @@ use crate::answer::{json, status};
 use crate::page::Page;
 use crate::refusal::Refusal;
 use crate::session::Session;
-use crate::words::TypedRights;
 
 /// A new key.
 #[derive(Deserialize)]
@@ -84,12 +84,12 @@ impl Page {
         request: NewKeyRequest,
     ) -> Result<Response<Body>, Refusal> {
         let NewKeyRequest { name, rights, until } = request;
-        let grants = self.words.rights(&rights).map_err(Refusal::invalid)?;
+        let grants = rights.parse()?;
         if grants.is_empty() {
             return Err(Refusal::invalid("say what the key may do, and in which folder"));
         }
         let until = until.filter(|until| !until.is_empty());
-        let until = until.map(|until| self.words.time(&until)).transpose().map_err(Refusal::invalid)?;
+        let until = until.map(|until| date(&until)).transpose()?;
         if until.is_some_and(|until| until <= self.world.clock.unix_ms()) {
             return Err(Refusal::invalid("this date has passed"));
         }
@@ -106,10 +106,8 @@ impl Page {
         name: &str,
         request: Grant,
     ) -> Result<Response<Body>, Refusal> {
-        let grants = self.words.rights(&request.grant).map_err(Refusal::invalid)?;
-        let revoked =
-            request.revoke.iter().map(|scope| self.words.scope(scope)).collect::<Result<Vec<_>, _>>();
-        let revoked = revoked.map_err(Refusal::invalid)?;
+        let grants = request.grant.parse()?;
+        let revoked = request.revoke.iter().map(|typed| scope(typed)).collect::<Result<Vec<_>, _>>()?;
         if grants.is_empty() && revoked.is_empty() {
             return Err(Refusal::invalid("say what changes"));
         }

@@ -12,7 +12,7 @@
 //!   file at any machine; `links`: a file or folder for somebody without a key
 //! - `websocket`: hands MQTT clients to the machine's broker
 //! - `topics`, `settings`, `keys`, `connect`, `join`, `qr`: the rest
-//! - [`Words`]: what the command line provides; `answer`, `html`, `refusal`, `body`: what goes back and comes in
+//! - `answer`, `html`, `refusal`, `body`: what goes back and comes in
 //!
 //! # Invariants
 //! - The page is a client of the cluster, as the command line is. Its state is in the cluster, so any machine can answer any request.
@@ -54,7 +54,5 @@ mod topics;
 mod trust;
 mod uploads;
 mod websocket;
-mod words;
 
 pub use page::{Config, Page};
-pub use words::{Change, Health, Setting, TypedRights, Words};

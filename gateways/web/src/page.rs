@@ -19,7 +19,6 @@ use crate::logins::Passwords;
 use crate::refusal::{Refusal, RefusalKind};
 use crate::seal::Seals;
 use crate::sign_outs::SignOuts;
-use crate::words::Words;
 
 /// Maximum number of requests that transfer content at a time. Each has memory for a chunk of 1 MiB. Others wait, and are then refused.
 const MAX_TRANSFERS: usize = 64;
@@ -38,8 +37,6 @@ const MAX_FOLLOWERS: usize = 128;
 pub struct Config {
     /// How it reaches the cluster, as a member of it.
     pub client: gossamer_client::Config,
-    /// What the command line provides.
-    pub words: Arc<dyn Words>,
     /// Under which names and with what encryption browsers reach this machine.
     pub exposure: watch::Receiver<Exposure>,
 }
@@ -52,7 +49,6 @@ pub struct Page {
     pub(crate) sign_outs: SignOuts,
     pub(crate) passwords: Passwords,
     pub(crate) guard: Guard,
-    pub(crate) words: Arc<dyn Words>,
     pub(crate) cluster: DescriptionCache,
     pub(crate) history: History,
     pub(crate) exposure: watch::Receiver<Exposure>,
@@ -67,7 +63,7 @@ pub struct Page {
 impl Page {
     /// Makes the page, which is served by a queue server. Must be called within a tokio runtime.
     pub fn new(config: Config) -> Result<Self, ConnectError> {
-        let Config { client, words, exposure } = config;
+        let Config { client, exposure } = config;
         let world = client.world.clone();
         let client = gossamer_client::Config { patience: CLUSTER_TIMEOUT, ..client };
         let clients = Clients::new(client)?;
@@ -77,7 +73,6 @@ impl Page {
             clients,
             seals: Seals::new(&world),
             guard: Guard::new(exposure.clone()),
-            words,
             cluster: DescriptionCache::default(),
             history: History::default(),
             exposure,

@@ -219,3 +219,9 @@ impl From<NameError> for Refusal {
         Refusal::invalid(error.to_string())
     }
 }
+
+impl From<gossamer_actions::Error> for Refusal {
+    fn from(error: gossamer_actions::Error) -> Self {
+        Refusal::of(error.kind, error.message)
+    }
+}

@@ -1,5 +1,6 @@
 //! Settings of the whole cluster, as `gossamer config` has them. For owners of the token.
 
+use gossamer_actions::settings::{Change, FormField};
 use gossamer_proto::channel::Body;
 use gossamer_proto::setting::TextSetting;
 use hyper::{Response, StatusCode};
@@ -9,7 +10,6 @@ use crate::answer::{json, status};
 use crate::page::Page;
 use crate::refusal::Refusal;
 use crate::session::Session;
-use crate::words::{Change, Setting};
 
 #[derive(Deserialize)]
 pub(crate) struct Value {
@@ -22,7 +22,7 @@ impl Page {
     pub(crate) async fn settings(&self, session: &Session) -> Result<Response<Body>, Refusal> {
         session.check_owner()?;
         let settings = session.client.settings().await?;
-        let mut shown: Vec<Setting> = settings.into_iter().map(|info| self.words.setting(info)).collect();
+        let mut shown: Vec<FormField> = settings.into_iter().map(FormField::of).collect();
         // Some defaults depend on the cluster.
         for setting in shown.iter_mut().filter(|setting| setting.default.is_empty()) {
             if let Some(text) = TextSetting::of_key(&setting.name) {
@@ -40,7 +40,7 @@ impl Page {
         request: Value,
     ) -> Result<Response<Body>, Refusal> {
         session.check_owner()?;
-        match self.words.change(name, &request.value.unwrap_or_default()).map_err(Refusal::invalid)? {
+        match Change::parse(name, &request.value.unwrap_or_default())? {
             Change::Number(value) => session.client.configure(name, value).await?,
             Change::Text(setting, text) => session.client.configure_text(setting, &text).await?,
         }

@@ -75,8 +75,10 @@ impl QueueServer {
         context: &Context,
         shutdown: &CancellationToken,
     ) -> Result<(), Error> {
-        let Some(words) = machine.words.clone() else { return Ok(()) };
-        let page = Page::new(gossamer_web::Config { client, words, exposure: context.exposure.subscribe() });
+        if !machine.has_page {
+            return Ok(());
+        }
+        let page = Page::new(gossamer_web::Config { client, exposure: context.exposure.subscribe() });
         let page = page.map_err(Error::part)?.with_broker(broker);
         let page = Arc::new(if machine.minio.is_some() { page.with_root_user() } else { page });
         self.config.pages = Some(page.clone());

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::path::Path;
 
+use gossamer_actions::settings;
 use gossamer_machine::minio::RootUser;
 use gossamer_proto::public_url::PublicUrl;
 use gossamer_proto::setting::TextSetting;
 use gossamer_proto::{address, domain, rights};
 use gossamer_world::{env_file, text_file};
 
-use crate::command::registry;
 use crate::failure::{Failure, REFUSED, USAGE};
 use crate::show::tell;
 
@@ -131,7 +131,10 @@ impl Environment {
         ];
         let given = given.into_iter().filter(|(.., typed)| !typed.trim().is_empty());
         let checked = given.map(|(setting, name, typed)| {
-            Ok((setting, registry::text(setting, &typed).map_err(|failure| invalid(name, failure.message))?))
+            Ok((
+                setting,
+                settings::parse_text(setting, &typed).map_err(|failure| invalid(name, failure.message))?,
+            ))
         });
         checked.collect()
     }

@@ -33,7 +33,7 @@ pub(super) async fn run(common: &Common, server: Server) -> Result<(), Failure> 
 
 async fn serve(common: &Common, server: Server, shutdown: CancellationToken) -> Result<(), Failure> {
     let config = config(common, server)?;
-    let (dir, has_page) = (config.dir.clone(), config.words.is_some());
+    let (dir, has_page) = (config.dir.clone(), config.has_page);
     hangup::reload(config.certificate.clone())?;
     let machine = Machine::bind(config).await?;
     if !common.quiet {
@@ -73,7 +73,7 @@ fn config(common: &Common, server: Server) -> Result<Config, Failure> {
         plain: certificate.is_none(),
         certificate,
         tuning: servers::tuning(&server.tuning),
-        words: usual.words.filter(|_| !environment.take_is_off("MINIO_BROWSER")),
+        has_page: !environment.take_is_off("MINIO_BROWSER"),
         minio: Some(Mode { volume, root: environment.take_root()?, settings: environment.take_settings()? }),
         ..usual
     };

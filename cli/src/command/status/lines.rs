@@ -1,5 +1,6 @@
 //! The status for people. It fits a screen of 24 lines and 80 columns, however many nodes there are.
 
+use gossamer_actions::health::Grade;
 use gossamer_proto::health::{About, Concern, INCOMPLETE};
 use gossamer_proto::outage::Outage;
 
@@ -42,11 +43,16 @@ pub(super) fn lines(status: &Status, exact: bool) -> Vec<String> {
 
 /// The first line: is everything fine, and what may fail next?
 pub(in crate::command) fn summary(status: &Status) -> (String, Tone) {
+    let tone = match status.grade {
+        Grade::Good => Tone::Good,
+        Grade::Warning => Tone::Warning,
+        Grade::Bad => Tone::Bad,
+    };
     if let Some(starting @ (Outage::Starting | Outage::Opening { .. })) = &status.state {
-        return (format!("{starting}; `gossamer status --wait 1` waits for it"), Tone::Warning);
+        return (format!("{starting}; `gossamer status --wait 1` waits for it"), tone);
     }
     if status.cluster_id.is_empty() {
-        return ("no cluster yet: start a node, `gossamer node`".to_owned(), Tone::Warning);
+        return ("no cluster yet: start a node, `gossamer node`".to_owned(), tone);
     }
     // The end of the line already says if too few nodes vote.
     let pressing: Vec<&Concern> =
@@ -59,12 +65,12 @@ pub(in crate::command) fn summary(status: &Status) -> (String, Tone) {
         1 => "can lose 1 more machine".to_owned(),
         count => format!("can lose {count} more machines"),
     };
-    let (text, tone) = match (status.leader, named) {
-        (None, _) => (no_leader(status), Tone::Bad),
-        (_, None) if status.healthy => (format!("fine; {can_lose}"), Tone::Good),
-        (_, Some(named)) if status.healthy => (format!("fine; {can_lose}; check: {named}"), Tone::Warning),
-        (_, None) => (format!("DEGRADED; {can_lose}"), Tone::Bad),
-        (_, Some(named)) => (format!("DEGRADED, {named}; {can_lose}"), Tone::Bad),
+    let text = match (status.leader, named) {
+        (None, _) => no_leader(status),
+        (_, None) if status.healthy => format!("fine; {can_lose}"),
+        (_, Some(named)) if status.healthy => format!("fine; {can_lose}; check: {named}"),
+        (_, None) => format!("DEGRADED; {can_lose}"),
+        (_, Some(named)) => format!("DEGRADED, {named}; {can_lose}"),
     };
     let name = cut(&status.cluster, COLUMNS.saturating_sub(text.chars().count() + 2).max(MIN_NAME_CHARS));
     (format!("{name}: {text}"), tone)

@@ -1,15 +1,13 @@
 //! `gossamer status`: is everything fine, and what may fail next? [`Health`] judges that. This file has the status for programs;
-//! [`lines`] prints it for people, [`page`] says it on the page, [`wait`] waits until the cluster is ready.
+//! [`lines`] prints it for people, [`wait`] waits until the cluster is ready.
 
-mod history;
 mod lines;
-mod page;
 mod reached;
-mod space;
 #[cfg(test)]
 mod tests;
 mod wait;
 
+use gossamer_actions::health::{Grade, History, Space};
 use gossamer_client::{Client, best_informed};
 use gossamer_machine::folders;
 use gossamer_proto::backup::JobStatus;
@@ -21,11 +19,8 @@ use gossamer_proto::outage::{Outage, replicas};
 use gossamer_proto::v1::{Description, NodeReport};
 use serde::{Serialize, Serializer};
 
-use history::History;
 pub(super) use lines::summary;
-pub(super) use page::health;
 use reached::Reached;
-use space::Space;
 pub(super) use wait::{wait_for, wait_until_caught_up};
 
 use super::backup::JobRow;
@@ -95,6 +90,8 @@ pub(in crate::command) struct Status {
     pub(super) concerns: Vec<Concern>,
     /// All members, also silent ones.
     machines: Vec<Machine>,
+    #[serde(skip)]
+    grade: Grade,
     #[serde(skip)]
     names: MachineNames,
     /// The outage, for the first line and what to do.
@@ -207,6 +204,7 @@ impl Status {
         let machine = |id: &u64| Machine { id: *id, name: names.get(*id).map(str::to_owned) };
         Status {
             machines: members.iter().chain(&replicas).map(machine).collect(),
+            grade: Grade::of(description, &health),
             names,
             cluster: description.cluster_name.clone(),
             cluster_id: hex(&description.cluster_id),

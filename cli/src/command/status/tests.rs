@@ -58,8 +58,9 @@ fn first(description: &Description, expected: &str) {
 #[test]
 fn on_the_page() {
     let of = |description: &Description| {
-        let health = super::health(description);
-        format!("{}: {}. {}", health.state, health.sentence, health.advice)
+        let health = gossamer_actions::health::Summary::of(description);
+        let state = serde_json::to_value(health.state).unwrap();
+        format!("{}: {}. {}", state.as_str().unwrap(), health.sentence, health.advice)
     };
     let mut lab = cluster(3);
     assert_eq!(of(&lab), "good: Files are safe; the cluster can lose 1 more machine. ");

@@ -1,5 +1,6 @@
 //! Makes, checks and accepts invitations.
 
+use gossamer_actions::rights::TypedRights;
 use gossamer_client::logins::InvitationLink;
 use gossamer_proto::channel::Body;
 use gossamer_proto::token::Token;
@@ -13,7 +14,6 @@ use crate::qr::Qr;
 use crate::refusal::{Refusal, RefusalKind};
 use crate::route::Call;
 use crate::session::Session;
-use crate::words::TypedRights;
 
 /// With rights it is for a new person, without them for a key that exists.
 #[derive(Deserialize)]
@@ -44,7 +44,7 @@ impl Page {
         request: InviteRequest,
     ) -> Result<Response<Body>, Refusal> {
         let InviteRequest { name, rights } = request;
-        let grants = self.words.rights(&rights).map_err(Refusal::invalid)?;
+        let grants = rights.parse()?;
         let invitation = self.new_key(&name)?;
         if !grants.is_empty() && session.client.keys().await?.iter().any(|key| key.name == name) {
             let why = format!(

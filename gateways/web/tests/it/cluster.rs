@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use gossamer_broker::{Broker, WebSockets};
-use gossamer_client::{Client, Config as ClientConfig, SettingInfo};
+use gossamer_client::{Client, Config as ClientConfig};
 use gossamer_cluster_node::config::Config;
 use gossamer_cluster_node::{folder::Folder, node};
 use gossamer_proto::credentials::Credentials;
@@ -16,9 +16,8 @@ use gossamer_proto::machine_key::MachineKey;
 use gossamer_proto::rights::Rights;
 use gossamer_proto::token::Token;
 use gossamer_proto::trust::Trust;
-use gossamer_proto::v1::Description;
 use gossamer_queue_server as queue_server;
-use gossamer_web::{Change, Health, Page, Setting, TypedRights, Words};
+use gossamer_web::Page;
 use gossamer_world::World;
 use gossamer_world::clock::{Clock, System};
 use tempfile::TempDir;
@@ -86,7 +85,6 @@ impl Cluster {
                     trust: trust.clone(),
                     ..ClientConfig::new(page_world.clone(), vec![queue.clone()])
                 },
-                words: Arc::new(StubWords),
                 exposure: tokio::sync::watch::Sender::default().subscribe(),
             });
             config.pages = Some(Arc::new(page.unwrap().with_broker(Some(broker.clone()))));
@@ -152,42 +150,5 @@ async fn formed(client: &Client) {
             return;
         }
         tokio::time::sleep(Duration::from_millis(20)).await;
-    }
-}
-
-/// Stands in for the command line.
-struct StubWords;
-
-impl Words for StubWords {
-    fn health(&self, _: &Description) -> Health {
-        Health {
-            state: "good",
-            sentence: "fine".to_owned(),
-            advice: String::new(),
-            more: Vec::new(),
-            facts: Vec::new(),
-            can_lose: 0,
-        }
-    }
-
-    fn setting(&self, info: SettingInfo) -> Setting {
-        let (default, help) = Default::default();
-        Setting { name: info.key, value: info.text, default, help, values: Vec::new() }
-    }
-
-    fn change(&self, _: &str, value: &str) -> Result<Change, String> {
-        value.parse().map(Change::Number).map_err(|_| "no number".to_owned())
-    }
-
-    fn rights(&self, typed: &TypedRights) -> Result<Vec<(String, Rights)>, String> {
-        Ok(typed.read.iter().map(|scope| (scope.clone(), Rights::READ)).collect())
-    }
-
-    fn scope(&self, typed: &str) -> Result<String, String> {
-        Ok(typed.to_owned())
-    }
-
-    fn time(&self, _: &str) -> Result<u64, String> {
-        Err("no time".to_owned())
     }
 }

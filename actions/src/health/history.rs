@@ -7,14 +7,14 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde::Serialize;
 
-use crate::show::size;
+use crate::text::size;
 
 /// The command that turns undo on.
 const TURN_ON: &str = "`gossamer config set keep 3d` turns it on";
 
 /// In JSON, these are fields of the status. Fields are only ever added. Shared content counts for each record that has it.
 #[derive(Serialize)]
-pub(super) struct History {
+pub struct History {
     undo: Undo,
     snapshots: Kept,
     /// Noncurrent S3 versions.
@@ -57,7 +57,8 @@ struct Kept {
 }
 
 impl History {
-    pub(super) fn of(report: Option<&NodeReport>, leader: Option<u64>) -> History {
+    /// Takes it from the report of the best informed node.
+    pub fn of(report: Option<&NodeReport>, leader: Option<u64>) -> History {
         let history = report.and_then(|report| report.history).unwrap_or_default();
         let retained = history.retained.unwrap_or_default();
         let [undo, snapshots, versions] =
@@ -83,7 +84,7 @@ impl History {
     }
 
     /// Asks which bucket was shortened most. Reports name none, because every key may see them.
-    pub(super) async fn name_shortest(&mut self, client: &Client) {
+    pub async fn name_shortest(&mut self, client: &Client) {
         let Some(since_ms) = self.undo.shortened_since_ms else { return };
         let mut buckets = client.bucket_histories().await.unwrap_or_default().into_iter();
         let shortest = buckets.find(|it| it.history.is_shortened() && it.history.horizon_ms >= since_ms);
@@ -94,7 +95,7 @@ impl History {
     }
 
     /// Labels with their texts; sizes in bytes if `exact`.
-    pub(super) fn facts(&self, exact: bool) -> Vec<(&'static str, String)> {
+    pub fn facts(&self, exact: bool) -> Vec<(&'static str, String)> {
         let up_to = |bytes| format!("up to {}{}", size::of(bytes, exact), if exact { " bytes" } else { "" });
         let Undo { keep_ms, since_ms, bytes, own_buckets, .. } = self.undo;
         let undo = match (self.is_available, since_ms) {

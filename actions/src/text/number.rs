@@ -43,12 +43,12 @@ impl Number {
 
 /// Parses a size such as `20MiB` into bytes. Spaces, lower case and a fraction are allowed, and the `i` and `B` may be left out. All units
 /// are powers of 1024.
-pub(crate) fn size(typed: &str) -> Result<u64, String> {
+pub fn size(typed: &str) -> Result<u64, String> {
     size_in(typed, 0)
 }
 
 /// Parses a size into mebibytes, rounded up. A number without a unit counts as mebibytes.
-pub(crate) fn mebibytes(typed: &str) -> Result<u64, String> {
+pub fn mebibytes(typed: &str) -> Result<u64, String> {
     size_in(typed, 2).map(|bytes| bytes.div_ceil(1 << 20))
 }
 
@@ -71,7 +71,7 @@ fn size_in(typed: &str, default_power: u32) -> Result<u64, String> {
 }
 
 /// Parses a duration such as `30`, `30s`, `2m`, `500ms`, `1.5 h` or `1h 30min`.
-pub(crate) fn duration(typed: &str) -> Result<Duration, String> {
+pub fn duration(typed: &str) -> Result<Duration, String> {
     let text = typed::plain(typed);
     // The text is tried as typed before it is tried in lower case, because `M` means months and `m` minutes.
     let parsed = |text: &str| sum(text).or_else(|_| sum(&text.to_lowercase()));
@@ -92,7 +92,7 @@ pub(crate) fn duration(typed: &str) -> Result<Duration, String> {
 }
 
 /// Parses how long something is retained into milliseconds; `off` is 0. It needs a unit, or whoever means 30 days would get 30 seconds.
-pub(crate) fn retention_ms(typed: &str) -> Result<u64, String> {
+pub fn retention_ms(typed: &str) -> Result<u64, String> {
     let text = typed::plain(typed);
     if text == "0" || text.eq_ignore_ascii_case("off") {
         return Ok(0);
@@ -191,8 +191,8 @@ mod tests {
             // This generator is Knuth's.
             random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
             let number = random >> (random >> 58);
-            assert_eq!(size(&crate::show::size::typed(number)), Ok(number));
-            assert_eq!(retention_ms(&crate::show::size::retention(number)), Ok(number));
+            assert_eq!(size(&crate::text::size::typed(number)), Ok(number));
+            assert_eq!(retention_ms(&crate::text::size::retention(number)), Ok(number));
             let time = Duration::from_millis(number);
             assert_eq!(duration(&humantime::format_duration(time).to_string()), Ok(time));
         }

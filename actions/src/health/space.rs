@@ -6,11 +6,11 @@ use gossamer_proto::machine_names::MachineNames;
 use gossamer_proto::v1::SpreadReport;
 use serde::Serialize;
 
-use crate::show::size;
+use crate::text::size;
 
 /// The space in JSON. Sizes count the content of large files once. Fields are only ever added.
 #[derive(Serialize)]
-pub(super) struct Space {
+pub struct Space {
     /// None: all.
     copies: Option<u32>,
     returning_to_all: bool,
@@ -23,7 +23,8 @@ pub(super) struct Space {
 }
 
 impl Space {
-    pub(super) fn of(spread: &SpreadReport) -> Space {
+    /// Takes it from the report of a node.
+    pub fn of(spread: &SpreadReport) -> Space {
         Space {
             copies: Some(spread.copies).filter(|copies| *copies > 0),
             returning_to_all: spread.is_gathering,
@@ -35,7 +36,7 @@ impl Space {
     }
 
     /// Labels and texts for people.
-    pub(super) fn facts(&self, names: &MachineNames, exact: bool) -> Vec<(&'static str, String)> {
+    pub fn facts(&self, names: &MachineNames, exact: bool) -> Vec<(&'static str, String)> {
         let copies = match self.copies {
             Some(copies) if self.returning_to_all => format!("going from {copies} copies to all"),
             Some(copies) => format!("{copies} copies"),

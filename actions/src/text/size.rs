@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use gossamer_client::Modified;
 use gossamer_client::folders::Sum;
-pub(crate) use gossamer_client::json::{modified, time};
+pub use gossamer_client::json::{modified, time};
 use gossamer_proto::date;
 use gossamer_proto::history::{DAY_MS, YEAR_MS};
-pub(crate) use gossamer_proto::size::bytes;
+pub use gossamer_proto::size::bytes;
 use indicatif::HumanCount;
 
 /// A size that can be typed, such as `20MiB`: exact, in the largest unit without a fraction, and without a space.
-pub(crate) fn typed(count: u64) -> String {
+pub fn typed(count: u64) -> String {
     let power = (count.trailing_zeros() / 10).min(4) as usize;
     if count == 0 {
         "0B".to_owned()
@@ -21,7 +21,7 @@ pub(crate) fn typed(count: u64) -> String {
 }
 
 /// How long something is retained, as it can be typed: `0`, `12h`, `3d`, `10y`.
-pub(crate) fn retention(ms: u64) -> String {
+pub fn retention(ms: u64) -> String {
     match ms {
         0 => "0".to_owned(),
         ms if ms % YEAR_MS == 0 => format!("{}y", ms / YEAR_MS),
@@ -31,38 +31,38 @@ pub(crate) fn retention(ms: u64) -> String {
 }
 
 /// A number with its digits grouped, such as `20,000`.
-pub(crate) fn count(count: u64) -> String {
+pub fn count(count: u64) -> String {
     HumanCount(count).to_string()
 }
 
 /// A size as by [`bytes()`] or, if `exact`, as plain digits.
-pub(crate) fn of(count: u64, exact: bool) -> String {
+pub fn of(count: u64, exact: bool) -> String {
     if exact { count.to_string() } else { bytes(count) }
 }
 
 /// Width of a column whose sizes are not all known yet: room for `1023.9 KiB`, or for the digits of a petabyte.
-pub(crate) fn width(exact: bool) -> usize {
+pub fn width(exact: bool) -> usize {
     if exact { 15 } else { 10 }
 }
 
 /// A time without seconds, such as `2026-11-20 03:12Z`. It is in UTC and says so, like the times in listings.
-pub(crate) fn minute(unix_ms: u64) -> String {
+pub fn minute(unix_ms: u64) -> String {
     date::of_ms(unix_ms).strftime("%F %RZ").to_string()
 }
 
 /// A number of files, such as `1 file` or `20,000 files`.
-pub(crate) fn files(count: u64) -> String {
+pub fn files(count: u64) -> String {
     let files = if count == 1 { "file" } else { "files" };
     format!("{} {files}", self::count(count))
 }
 
 /// A number of files and their size, such as `3 files (1.5 MiB)`.
-pub(crate) fn sum(sum: Sum) -> String {
+pub fn sum(sum: Sum) -> String {
     format!("{} ({})", files(sum.files), bytes(sum.bytes))
 }
 
 /// A modification time in whole seconds, for listings.
-pub(crate) fn modified_short(modified: Modified) -> String {
+pub fn modified_short(modified: Modified) -> String {
     date::of_seconds(modified.seconds)
         .map_or_else(|| format!("@{}", modified.seconds), |date| format!("{date}Z"))
 }
@@ -85,7 +85,7 @@ mod tests {
             [(0, "0B"), (1023, "1023B"), (1 << 20, "1MiB"), (1536 << 10, "1536KiB"), (5 << 50, "5120TiB")]
         {
             assert_eq!(super::typed(count), text);
-            assert_eq!(crate::args::number::size(text), Ok(count));
+            assert_eq!(crate::text::number::size(text), Ok(count));
         }
     }
 

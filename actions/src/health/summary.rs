@@ -1,0 +1,99 @@
+//! The status for the page of a machine, whose readers need not know the words of the command line.
+
+use gossamer_proto::backup::JobStatus;
+use gossamer_proto::health::{Health, connected_reports};
+use gossamer_proto::machine_names::MachineNames;
+use gossamer_proto::outage::{Outage, best_informed, replicas};
+use gossamer_proto::v1::Description;
+use serde::Serialize;
+
+use super::{Grade, History, Space};
+
+/// Whether everything is fine in one sentence, and the most pressing advice.
+#[derive(Clone, Debug, Serialize)]
+pub struct Summary {
+    /// How worried a reader should be.
+    pub state: Grade,
+    /// The state in one sentence.
+    pub sentence: String,
+    /// What to do; empty if nothing.
+    pub advice: String,
+    /// Further problems and warnings, each with what to do.
+    pub more: Vec<String>,
+    /// Lines about what can be brought back, such as how far undo reaches.
+    pub facts: Vec<String>,
+    /// How many more machines may fail.
+    #[serde(skip)]
+    pub can_lose: usize,
+}
+
+impl Summary {
+    /// Sums up a cluster.
+    pub fn of(description: &Description) -> Summary {
+        let health = Health::of(description);
+        let advice = match (health.leader, health.concerns.first()) {
+            (None, concern) => {
+                let outage = health.outage.as_ref().and_then(Outage::advice);
+                outage.or_else(|| concern.map(|concern| concern.next.clone())).unwrap_or_default()
+            }
+            // The sentence already names this concern.
+            (_, Some(concern)) if !health.is_healthy => concern.next.clone(),
+            (_, Some(concern)) => concern.to_string(),
+            (_, None) => String::new(),
+        };
+        // With a leader, the sentence and the advice are about the first concern.
+        let others = health.concerns.iter().skip(usize::from(health.leader.is_some()));
+        Summary {
+            state: Grade::of(description, &health),
+            sentence: sentence(description, &health),
+            advice: capital(&advice),
+            more: others.map(|concern| capital(&concern.to_string())).collect(),
+            facts: facts(description, &health),
+            can_lose: health.tolerates,
+        }
+    }
+}
+
+fn facts(description: &Description, health: &Health) -> Vec<String> {
+    let best = best_informed(description);
+    let space = best.and_then(|best| best.spread.as_ref()).map(Space::of);
+    space
+        .iter()
+        .flat_map(|space| space.facts(&MachineNames::of(description), false))
+        .chain(History::of(best, health.leader).facts(false))
+        .map(|(label, text)| format!("{}: {text}", capital(label)))
+        .chain(JobStatus::all(description).iter().map(|job| format!("Backup: {}", job.line())))
+        .collect()
+}
+
+fn sentence(description: &Description, health: &Health) -> String {
+    let here = health.voters_heard;
+    let all = best_informed(description).map_or(0, |best| best.voters.len());
+    if health.leader.is_none() && health.is_incomplete {
+        return format!("This machine hears only {here} of {all} voting machines");
+    }
+    if health.leader.is_none() {
+        let why = health.outage.as_ref().map(Outage::sentence).unwrap_or_default();
+        return format!("Files cannot be read or written now: {why}");
+    }
+    let wrong = health.concerns.first().filter(|_| !health.is_healthy);
+    let wrong = wrong.map_or_else(String::new, |concern| format!("{}. ", concern.what));
+    let missing_chunks: u64 = connected_reports(description).map(|report| report.missing_chunks).sum();
+    let files = match (missing_chunks, all + replicas(description).len()) {
+        (0, 1) => "files are on one machine only",
+        (0, _) => "files are safe",
+        _ => "some files have too few copies",
+    };
+    let loss = match health.tolerates {
+        0 => "no further machine".to_owned(),
+        1 => "1 more machine".to_owned(),
+        more => format!("{more} more machines"),
+    };
+    format!("{}{}; the cluster can lose {loss}", capital(&wrong), capital(files))
+}
+
+/// The text with a capital letter at its beginning.
+fn capital(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
+}

@@ -1,0 +1,5 @@
+//! Rights of keys and links.
+
+mod typed;
+
+pub use typed::{TypedRights, date, scope};

@@ -1,0 +1,126 @@
+//! Rights, scopes and dates as people type them.
+
+use std::collections::BTreeMap;
+
+use gossamer_broker::topic;
+use gossamer_client::json::read_time;
+use gossamer_proto::date::read_iso8601;
+use gossamer_proto::history::DAY_MS;
+use gossamer_proto::rights::{self, EVERYTHING, Rights, TOPICS};
+use gossamer_proto::{name, typed};
+use serde::Deserialize;
+
+use crate::{Error, text, usage};
+
+/// Folders as people type them, by the right that is granted there.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+pub struct TypedRights {
+    /// Where files may be read.
+    pub read: Vec<String>,
+    /// Where files may be written.
+    pub write: Vec<String>,
+    /// Where everything may be done.
+    pub own: Vec<String>,
+    /// Topics that may be used.
+    pub topics: Vec<String>,
+}
+
+impl TypedRights {
+    /// What is granted, once for each scope.
+    pub fn parse(&self) -> Result<Vec<(String, Rights)>, Error> {
+        let options = [(&self.read, Rights::READ), (&self.write, Rights::WRITE), (&self.own, Rights::OWN)];
+        let mut all: BTreeMap<String, Rights> = BTreeMap::new();
+        for (folders, rights) in options {
+            for folder in folders {
+                let known = all.entry(scope(folder)?).or_default();
+                *known = *known | rights;
+            }
+        }
+        for filter in &self.topics {
+            if !topic::is_filter(filter) || topic::shared(filter).is_some() {
+                return Err(usage(format!(
+                    "--topics {filter}: write a topic such as home/1, home/+ or home/#"
+                )));
+            }
+            let known = all.entry(format!("{TOPICS}{filter}")).or_default();
+            *known = *known | Rights::READ | Rights::WRITE;
+        }
+        Ok(all.into_iter().collect())
+    }
+}
+
+/// The scope that a person means. A word without a slash could be a bucket or a file, so it is refused.
+pub fn scope(given: &str) -> Result<String, Error> {
+    let given = typed::bare(given);
+    if given == "/" {
+        return Ok(EVERYTHING.to_owned());
+    }
+    // Scopes of topics are accepted in the form that `key ls` shows, for --revoke.
+    if rights::topics_of(given).is_some() {
+        return Ok(given.to_owned());
+    }
+    if !given.contains('/') {
+        return Err(usage(format!("{given}: write {given}/ for the bucket, or files/{given} for the file")));
+    }
+    name::check_scope(given).map_err(|error| text::name::refuse(given, &error))?;
+    Ok(given.to_owned())
+}
+
+/// The end of a day in UTC, or a time, in milliseconds since 1970.
+pub fn date(given: &str) -> Result<u64, Error> {
+    let given = typed::bare(given);
+    let is_day = !given.contains(['T', 't', ' ']);
+    let unix_ms = if is_day {
+        read_time(&format!("{given}T00:00:00Z"))
+    } else {
+        read_time(given).or_else(|| read_iso8601(given))
+    };
+    let unix_ms = unix_ms.ok_or_else(|| {
+        usage(format!("--until {given}: write a day such as 2027-03-31, or 2027-03-31T18:00:00Z"))
+    })?;
+    Ok(unix_ms + if is_day { DAY_MS } else { 0 })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A folder may be given several times, and a word without a slash is not guessed at. A day lasts until its end.
+    #[test]
+    fn typed_rights_and_dates() {
+        let grants = |read: &[&str], write: &[&str]| {
+            let all = |given: &[&str]| given.iter().map(|one| (*one).to_owned()).collect();
+            TypedRights { read: all(read), write: all(write), own: Vec::new(), topics: vec!["a/+".into()] }
+                .parse()
+        };
+        let both = Rights::READ | Rights::WRITE;
+        assert_eq!(
+            grants(&["trips/", "/"], &["trips/", "trips/a"]).unwrap(),
+            [
+                (String::new(), Rights::READ),
+                ("$topics/a/+".into(), both),
+                ("trips/".into(), both),
+                ("trips/a".into(), Rights::WRITE)
+            ]
+        );
+        assert!(grants(&["trips"], &[]).unwrap_err().message.contains("trips/ for the bucket"));
+        assert!(grants(&["trips//"], &[]).is_err() && grants(&["a/b"], &[]).is_err());
+        assert_eq!(date("1970-01-02").unwrap(), 2 * DAY_MS);
+        for time in [
+            "1970-01-02T00:00:01Z",
+            "1970-01-02 00:00:01",
+            "1970-01-02T02:00:01+0200",
+            "1970-01-02 02:00:01+02:00",
+            "1970-01-02T05:30:01.000+05:30",
+            "1970-01-01T19:00:01-05:00",
+        ] {
+            assert_eq!(date(time).unwrap(), DAY_MS + 1000, "{time}");
+        }
+        assert!(
+            date("soon").is_err()
+                && date("2027-13-01").is_err()
+                && date("2027-01-01T00:00:00+99:00").is_err()
+        );
+    }
+}

@@ -1,0 +1,43 @@
+//! Settings of the whole cluster, as people read and type them.
+
+mod describe;
+mod number;
+mod text;
+
+pub use describe::{FormField, Row};
+use gossamer_proto::setting::{Setting, TextSetting};
+pub use number::{parse_number, shown};
+pub use text::{parse_text, read_registry_key};
+
+use crate::{Error, usage};
+
+/// The parsed value of a setting.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Change {
+    /// The value of a numeric setting.
+    Number(u64),
+    /// A text setting and its value.
+    Text(TextSetting, String),
+}
+
+impl Change {
+    /// Reads a value that was typed on the page. An empty one stands for the default.
+    pub fn parse(key: &str, value: &str) -> Result<Change, Error> {
+        let is_default = value.trim().is_empty();
+        if let Some(setting) = TextSetting::of_key(key) {
+            if setting == TextSetting::RegistryKey && !is_default {
+                // A browser must not name files of this machine.
+                return Err(usage("this key is read from a file: gossamer config set registry-key FILE"));
+            }
+            return Ok(Change::Text(setting, parse_text(setting, value)?));
+        }
+        let setting = Setting::of_key(key).map_err(usage)?;
+        let number = if is_default { setting.default_value() } else { parse_number(setting, value)? };
+        if setting == Setting::Copies && number > 0 {
+            return Err(usage(format!(
+                "this may delete copies, so it is set by a command that asks first: gossamer config set copies {number}"
+            )));
+        }
+        Ok(Change::Number(number))
+    }
+}
