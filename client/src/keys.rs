@@ -71,6 +71,7 @@ impl Client {
             id: id.to_owned(),
             secret: login.secret.clone(),
             salt: login.salt.clone(),
+            former_scopes: Vec::new(),
         };
         self.change_key(format!("add the key {name}"), Change::Add(add)).await
     }
@@ -131,7 +132,7 @@ impl Client {
                 return Err(budget.nonsense("no keys in the answer"));
             };
             for AddKey { name, grants, until_ms, id, .. } in page.keys {
-                let known = |Grant { scope, rights }| Some((scope, Rights::of_number(rights)?));
+                let known = |Grant { scope, rights, .. }| Some((scope, Rights::of_number(rights)?));
                 let grants = grants.into_iter().filter_map(known);
                 // The last key of a page may go on in the next one.
                 match keys.last_mut().filter(|last| last.name == name) {
@@ -169,7 +170,10 @@ impl Client {
 }
 
 fn to_wire(grants: &[(String, Rights)]) -> Vec<Grant> {
-    let one =
-        |(scope, rights): &(String, Rights)| Grant { scope: scope.clone(), rights: rights.number().into() };
+    let one = |(scope, rights): &(String, Rights)| Grant {
+        scope: scope.clone(),
+        rights: rights.number().into(),
+        ..Grant::default()
+    };
     grants.iter().map(one).collect()
 }

@@ -59,7 +59,7 @@ impl Client {
     pub async fn add_hook(&self, prefix: &str, url: &str, list: bool) -> Result<(u64, String), AskError> {
         let mut secret = [0; SECRET_BYTES];
         self.0.world.random.fill(&mut secret);
-        let hook = Hook { url: url.to_owned(), secret: Bytes::copy_from_slice(&secret) };
+        let hook = Hook { url: url.to_owned(), secret: Bytes::copy_from_slice(&secret), only_saves: false };
         let number = self.subscribe(prefix, v1::subscription::Target::Hook(hook), list).await?;
         Ok((number, webhook::secret_text(&secret)))
     }

@@ -223,7 +223,7 @@ mod tests {
              gossamer key grant anna --read / --write /"
         );
         assert!(said(7, put("photos/My trip/a")).ends_with(" --write 'photos/My trip/'"));
-        let grant = v1::Grant { scope: "$topics/home/#".to_owned(), rights: 3 };
+        let grant = v1::Grant { scope: "$topics/home/#".to_owned(), rights: 3, ..Default::default() };
         let add = v1::AddKey { name: "cora".to_owned(), grants: vec![grant], ..Default::default() };
         let add = v1::ChangeKey { change: Some(change_key::Change::Add(add)), ..Default::default() };
         assert!(said(8, Kind::ChangeKey(add)).ends_with("grant ben --own '$topics/home/#'"));

@@ -88,7 +88,7 @@ pub mod webhook;
 
 pub use gossamer_records::{
     chunk_list, hash, hex, history, level, limits, login, mount, name, object, patch, placement, rights,
-    setting, size, subscription, unhex,
+    save, setting, size, subscription, unhex,
 };
 pub use proof::Protocol;
 

@@ -8,7 +8,7 @@
 //! - [`hash`]: the name of a chunk; [`hex()`], [`unhex`]: bytes in readable form, and back; [`size`]: sizes for people
 //! - [`object`]: single fields of the metadata that S3 clients gave a file
 //! - [`history`]: undo, snapshots, S3 versions and object locks
-//! - [`mount`]: inodes, sessions and leases; [`patch`]: small changes of large files
+//! - [`mount`]: inodes, sessions and leases; [`patch`]: small changes of large files; [`save`]: where a program's save ends
 //! - [`backup`]: the jobs that back up the cluster
 //! - [`setting`]: settings of the whole cluster
 //! - [`placement`]: which nodes store the content of large files
@@ -35,6 +35,7 @@ pub mod object;
 pub mod patch;
 pub mod placement;
 pub mod rights;
+pub mod save;
 pub mod setting;
 pub mod size;
 pub mod subscription;

@@ -70,10 +70,14 @@ fn page(clients: &ClientKeys, by: u64, from: &v1::ReadKeys) -> v1::Keys {
             }
             if room == 0 {
                 keys.push(shown);
-                let next = Some(v1::ReadKeys { number: *number, scope: scope.clone(), id: String::new() });
+                let next = Some(v1::ReadKeys { number: *number, scope: scope.clone(), ..from.clone() });
                 return v1::Keys { keys, next };
             }
-            shown.grants.push(v1::Grant { scope: scope.clone(), rights: rights.number().into() });
+            shown.grants.push(v1::Grant {
+                scope: scope.clone(),
+                rights: rights.number().into(),
+                ..Default::default()
+            });
             room -= 1;
         }
         if !shown.grants.is_empty() || *number == by || owns(EVERYTHING) {

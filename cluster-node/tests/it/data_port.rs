@@ -364,7 +364,11 @@ async fn changes_for_a_key() {
         name: "anna".to_owned(),
         public_key: Bytes::copy_from_slice(key.as_bytes()),
         greeting: Bytes::copy_from_slice(&greeting),
-        grants: vec![v1::Grant { scope: "trips/".to_owned(), rights: Rights::READ.number().into() }],
+        grants: vec![v1::Grant {
+            scope: "trips/".to_owned(),
+            rights: Rights::READ.number().into(),
+            ..Default::default()
+        }],
         ..Default::default()
     };
     port.apply(2, Kind::AddKey(add));

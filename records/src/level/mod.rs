@@ -89,6 +89,12 @@ pub const PLACEMENT: u32 = 3;
 /// The first level at which a folder can be rolled back, and apply notes where history has gaps.
 pub const ROLLBACK: u32 = 4;
 
+/// The first level at which mounts tell where a [save](crate::save) ends.
+pub const SAVES: u32 = 4;
+
+/// The first level at which the link to a file sleeps when the file leaves its name.
+pub const SLEEPING_LINKS: u32 = 4;
+
 /// What is new in a level, and the rules that are valid in it.
 #[derive(Debug)]
 pub struct Level {
@@ -323,9 +329,14 @@ pub const LEVELS: &[Level] = &[
         program: "0.4.0",
         fields: &[
             // Saves.
-
+            ("FileRecord", &[57, 58]),
+            ("FinishSave", &[1, 2]),
+            ("Hook", &[3]),
+            ("MountChange", &[20]),
+            ("Revision", &[8, 9]),
             // Links.
-
+            ("AddKey", &[9]),
+            ("Grant", &[3]),
             // Rollback.
             ("Operation", &[60]),
             // Backups.

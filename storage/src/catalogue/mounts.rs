@@ -101,6 +101,7 @@ impl ClientKeys {
             }
             Some(Kind::Begin(begun)) => self.check(by, Rights::WRITE, &begun.folder),
             Some(Kind::Acquire(lease)) => self.check(by, Rights::WRITE, &lease.name),
+            Some(Kind::FinishSave(finish)) => self.check(by, Rights::WRITE, &finish.name),
             Some(Kind::KeepOpen(keep)) => self.check_copy(by, &keep.from, &keep.to, false),
             Some(Kind::MoveFolder(moved)) => self.check_copy(by, &moved.from, &moved.to, true),
             Some(Kind::End(_) | Kind::Release(_)) | None => Ok(()),

@@ -1,4 +1,5 @@
-//! Changes in the form in which they are kept and sent: one after the other, as the field `changes` of a message for watchers.
+//! Changes in the form in which they are kept and sent: one after the other, as the fields `changes` and `finished` of a message for
+//! watchers. Programs up to 0.3.0 skip the latter.
 
 use bytes::{Bytes, BytesMut};
 use gossamer_records::v1;
@@ -6,6 +7,8 @@ use prost::encoding::{decode_varint, message};
 
 /// Number of the field `changes` in the message for watchers.
 const CHANGES_FIELD: u32 = 1;
+/// Number of its field `finished`.
+const FINISHED_FIELD: u32 = 4;
 
 /// The changes that some successive log entries have made.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -19,6 +22,11 @@ pub struct Piece {
 /// Appends a change.
 pub(crate) fn put(into: &mut BytesMut, change: &v1::Change) {
     message::encode(CHANGES_FIELD, change, into);
+}
+
+/// Appends the end of a save that has changed no content.
+pub(crate) fn put_finished(into: &mut BytesMut, change: &v1::Change) {
+    message::encode(FINISHED_FIELD, change, into);
 }
 
 impl Piece {

@@ -189,7 +189,8 @@ fn key_command(script: &[u8]) -> Kind {
     let scope = ["", "bbb/", "bbb/1"][usize::from(script[1] % 3)].to_owned();
     let name =
         if script[2].is_multiple_of(8) { "@guests".to_owned() } else { format!("key{}", script[2] % 4) };
-    let grants = vec![v1::Grant { scope: scope.clone(), rights: u32::from(script[1] % 8) }];
+    let grants =
+        vec![v1::Grant { scope: scope.clone(), rights: u32::from(script[1] % 8), ..Default::default() }];
     let public_key = vec![script[2]; 32].into();
     match script[3] >> 6 {
         0 | 1 => {

@@ -2,7 +2,7 @@
 
 use futures_util::{StreamExt, TryStreamExt};
 use gossamer_client::Client;
-use gossamer_client::history::{self, HistorySelection, Purged, Usage};
+use gossamer_client::history::{self, HistorySelection, ListHistory, Purged, Usage};
 use gossamer_proto::v1::Retainer;
 use serde::Serialize;
 
@@ -55,8 +55,12 @@ pub(super) async fn run(common: &Common, purge: Purge) -> Result<(), Failure> {
 
 async fn count(common: &Common, client: &Client, scope: &str) -> Result<Purged, Failure> {
     let _looking = Bar::looking(common.quiet);
-    let (mut entries, mut sums) =
-        (client.history(history::of(scope, HistorySelection::All)).boxed(), Purged::default());
+    let (mut entries, mut sums) = (
+        client
+            .history(ListHistory { lists_unfinished: true, ..history::of(scope, HistorySelection::All) })
+            .boxed(),
+        Purged::default(),
+    );
     while let Some(entry) = entries.try_next().await? {
         let usage = Usage { records: 1, bytes: info(&entry)?.size };
         match entry.retainer() {

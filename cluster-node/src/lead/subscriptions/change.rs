@@ -174,7 +174,11 @@ fn visible(clients: &ClientKeys, by: u64, subscription: v1::Subscription) -> Opt
     let prefix = &subscription.prefix;
     let target = match subscription.target.as_ref()? {
         Target::Hook(hook) if clients.check(by, Rights::OWN, scope(prefix)).is_ok() => {
-            Target::Hook(v1::Hook { url: shown(&hook.url).to_owned(), ..v1::Hook::default() })
+            Target::Hook(v1::Hook {
+                url: shown(&hook.url).to_owned(),
+                only_saves: hook.only_saves,
+                ..v1::Hook::default()
+            })
         }
         Target::Mirror(mirror) if clients.check_prefix(by, prefix).is_ok() => Target::Mirror(mirror.clone()),
         _ => return None,
@@ -214,7 +218,8 @@ mod tests {
         };
         let keys = [(7, key("trips/", Rights::OWN)), (8, key("trips/a/b/", Rights::READ))];
         let clients = ClientKeys { keys: BTreeMap::from(keys) };
-        let hook = v1::Hook { url: "http://h/p?key=secret".into(), secret: vec![1; 32].into() };
+        let hook =
+            v1::Hook { url: "http://h/p?key=secret".into(), secret: vec![1; 32].into(), only_saves: false };
         let seen = |by, target| {
             let subscription = v1::Subscription { prefix: "trips/a".into(), target: Some(target), by: 0 };
             visible(&clients, by, subscription).and_then(|seen| seen.target)

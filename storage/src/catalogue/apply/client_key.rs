@@ -57,6 +57,7 @@ pub(super) fn add(
         id: add.id.clone(),
         secret: add.secret.clone(),
         salt: Bytes::copy_from_slice(&add.salt),
+        former_scopes: Vec::new(),
     };
     store(draft, number, ClientKey { record, ..Default::default() }, grants)?;
     let (public_key, greeting, secret, salt) = Default::default();

@@ -6,7 +6,7 @@ use gossamer_records::{chunk_list, name, v1};
 use gossamer_world::known_bug::{self, KnownBug};
 
 use super::draft::Draft;
-use super::{CommandContext, overwrite, revision};
+use super::{CommandContext, overwrite, revision, save};
 use crate::catalogue::applied::Applied;
 use crate::kv::backend::BackendError;
 use crate::position::Position;
@@ -19,7 +19,8 @@ pub(super) fn apply(
     if !is_valid(draft.rules(), commit) {
         return Ok(Applied::Invalid);
     }
-    let found = overwrite::find(draft, &commit.name)?;
+    let found =
+        overwrite::find(draft, &commit.name)?.map(|old| save::corrected(old, commit.revision.as_deref()));
     // Checked before the seal, because sealing again would not make a condition hold.
     if let Some(refusal) = overwrite::refusal(commit.condition.as_ref(), found.as_ref()) {
         return Ok(refusal);

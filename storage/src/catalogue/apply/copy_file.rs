@@ -6,7 +6,7 @@ use gossamer_records::rights::GUESTS;
 use gossamer_records::{mount, name, object, v1};
 
 use super::draft::Draft;
-use super::{CommandContext, overwrite, references};
+use super::{CommandContext, overwrite, references, save};
 use crate::catalogue::applied::Applied;
 use crate::catalogue::rows::old;
 use crate::kv::backend::BackendError;
@@ -69,12 +69,13 @@ pub(super) fn transfer(
         // A copy gets its own S3 version id and lock.
         first_version: 0,
         lock: None,
-        ..content
+        ..save::finished(content)
     };
     // Written before the source releases its chunks, so that they always have a reference.
     let written = overwrite::write(draft, context, &copy.to, replaced, record)?;
     if copy.remove && matches!(written, Applied::Written { .. } | Applied::VersionWritten { .. }) {
-        overwrite::remove(draft, context, &copy.from, Some(source), v1::EndingKind::Moved)?;
+        let moved = save::finished(source.clone());
+        overwrite::remove(draft, context, &copy.from, Some(&moved), v1::EndingKind::Moved)?;
     }
     Ok(written)
 }

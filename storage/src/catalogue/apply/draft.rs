@@ -215,6 +215,11 @@ impl<'a> Draft<'a> {
         piece::put(&mut self.changes, change);
     }
 
+    /// Notes that the current record of a file has become the end of a save.
+    pub(super) fn finished(&mut self, change: &v1::Change) {
+        piece::put_finished(&mut self.changes, change);
+    }
+
     /// Writes the globals if they changed. Called at the end of every entry, so that the digest there does not
     /// depend on how entries are grouped.
     pub(super) fn write_globals(&mut self) -> Result<(), BackendError> {

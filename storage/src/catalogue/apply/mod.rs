@@ -7,6 +7,7 @@
 //! - [`put`], [`commit`], [`copy_file`], [`remove`], [`admit`], [`retire`], [`change_token`], [`set_setting`], [`set_placement`], [`collect`],
 //!   [`expire`], [`authorities`], [`client_key`], [`login`], [`subscription`]: one kind of command each, or several about the same rows
 //! - [`mount`]: sessions, leases and fencing; [`move_folder`]; [`revision`]: patches and POSIX metadata; [`references`]: those to chunks
+//! - [`save`]: marks the records with which a save ends
 //! - [`note`]: records which requester changed keys, machines, settings, hooks, mirrors or the token
 //! - [`raise`]: an entry that raises the cluster's level
 //! - [`overwrite`]: steps that put, commit, copy and remove share; [`history`]: what becomes of the records that they end
@@ -39,6 +40,7 @@ pub(super) mod references;
 mod remove;
 mod retire;
 mod revision;
+mod save;
 mod set_placement;
 mod set_setting;
 mod subscription;

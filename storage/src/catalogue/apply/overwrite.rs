@@ -12,7 +12,7 @@ use prost::Message;
 use super::draft::Draft;
 use super::history::{lock, retain, timeline, versions};
 pub(super) use super::references::release;
-use super::{CommandContext, mount, references};
+use super::{CommandContext, mount, references, save};
 use crate::catalogue::applied::Applied;
 use crate::catalogue::past::recent::Ended;
 use crate::catalogue::rows::file;
@@ -72,6 +72,7 @@ pub(super) fn write(
 ) -> Result<Applied, BackendError> {
     let history = history_of(draft, name)?;
     let bucket = history.unwrap_or_default();
+    record.named_at = save::named_at(draft, old);
     record.has_version_id = bucket.versioning() == Versioning::Enabled;
     record.lock = match lock::of_new_version(draft, context, &bucket, record.lock) {
         Ok(lock) => lock,
@@ -103,6 +104,7 @@ pub(super) fn restate(
         has_version_id,
         lock,
         first_version: old.first_written(),
+        named_at: save::named_at(draft, Some(old)),
         ..record
     };
     store(draft, name, Some(old), &record)?;
@@ -174,21 +176,36 @@ pub(super) fn store(
         draft.insert(key, row);
     }
     let kind = if old.is_some() { ChangeKind::Replaced } else { ChangeKind::Created };
-    changed(
-        draft,
-        v1::Change {
-            name: name.to_owned(),
-            index: draft.index,
-            kind: kind.into(),
-            version: record.version,
-            size: record.size,
-            blake3: record.blake3.clone(),
-            modified_ms: record.modified_ms,
-            attributes: record.attributes,
-            posix: record.posix,
-        },
-    );
+    let is_merge = old.is_some_and(|old| {
+        old.is_patched()
+            && !record.is_patched()
+            && old.blake3 == record.blake3
+            && old.attributes == record.attributes
+    });
+    changed(draft, v1::Change { is_merge, ..describe_write(draft, name, record, kind) });
     Ok(())
+}
+
+/// Returns what watchers are told of a record.
+pub(super) fn describe_write(
+    draft: &Draft<'_>,
+    name: &str,
+    record: &v1::FileRecord,
+    kind: ChangeKind,
+) -> v1::Change {
+    v1::Change {
+        name: name.to_owned(),
+        index: draft.index,
+        kind: kind.into(),
+        version: record.version,
+        size: record.size,
+        blake3: record.blake3.clone(),
+        modified_ms: record.modified_ms,
+        attributes: record.attributes,
+        posix: record.posix,
+        is_unfinished: record.is_unfinished(),
+        is_merge: false,
+    }
 }
 
 /// Removes the row of a file. The caller ends the record `old` that was in it.

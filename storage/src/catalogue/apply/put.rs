@@ -4,7 +4,7 @@ use bytes::Bytes;
 use gossamer_records::v1;
 
 use super::draft::Draft;
-use super::{CommandContext, overwrite, revision};
+use super::{CommandContext, overwrite, revision, save};
 use crate::catalogue::applied::Applied;
 use crate::kv::backend::BackendError;
 
@@ -16,7 +16,7 @@ pub(super) fn apply(
     if draft.rules().names.check_content(&put.name, put.data.len()).is_err() {
         return Ok(Applied::Invalid);
     }
-    let found = overwrite::find(draft, &put.name)?;
+    let found = overwrite::find(draft, &put.name)?.map(|old| save::corrected(old, put.revision.as_deref()));
     if let Some(refusal) = overwrite::refusal(put.condition.as_ref(), found.as_ref()) {
         return Ok(refusal);
     }

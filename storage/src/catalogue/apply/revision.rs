@@ -5,11 +5,11 @@ use gossamer_records::limits::FILE_BYTES;
 use gossamer_records::mount::{REGULAR, TYPE_BITS, XATTR_BYTES};
 use gossamer_records::patch::{MAX_PATCHES, Overlay, SizedChunk};
 use gossamer_records::rights::Rights;
-use gossamer_records::v1::{self, RevisionKind, Versioning};
+use gossamer_records::v1::{self, RevisionKind, SaveState, Versioning};
 use gossamer_records::{mount, name, object};
 
 use super::draft::Draft;
-use super::{CommandContext, overwrite, references};
+use super::{CommandContext, overwrite, references, save};
 use crate::catalogue::applied::Applied;
 use crate::kv::backend::BackendError;
 
@@ -31,7 +31,7 @@ pub(super) fn write(
     if let Some(refusal) = refusal(draft, context, name, old, revision) {
         return Ok(refusal);
     }
-    (record.posix, record.xattrs) = (revision.posix, revision.xattrs.clone());
+    (record.posix, record.xattrs, record.save) = (revision.posix, revision.xattrs.clone(), revision.save);
     if !revision.tree.is_empty() {
         record.tree = SizedChunk::of(&revision.tree).appended_to(&[]);
     }
@@ -69,6 +69,7 @@ pub(super) fn patch(
         ..references::successor(draft, old)?
     };
     if put.data.is_empty() {
+        record.set_save(save::after_metadata(old, revision));
         return overwrite::restate(draft, context, &put.name, old, record);
     }
     let is_valid = old.size > draft.rules().inline_bytes as u64
@@ -84,6 +85,7 @@ pub(super) fn patch(
         modified_ms: context.now_ms,
         by: draft.name_of(context.by),
         object: object::for_new_content(&old.object),
+        save: revision.save,
         first_version: 0,
         lock: None,
         ..record
@@ -101,12 +103,12 @@ fn merge(
     if !old.is_patched() || (old.size, &old.blake3) != (record.size, &record.blake3) {
         return Ok(Applied::Invalid);
     }
-    let v1::FileRecord { attributes, xattrs, object, .. } = old.clone();
+    let v1::FileRecord { attributes, xattrs, object, save, .. } = old.clone();
     let posix = Some(v1::Posix {
         inode: mount::inode(name, old.version, old.posix),
         ..old.posix.unwrap_or_default()
     });
-    let record = v1::FileRecord { attributes, posix, xattrs, object, ..record };
+    let record = v1::FileRecord { attributes, posix, xattrs, object, save, ..record };
     // Apply cannot check that the content is the same. So an S3 version is replaced only for a requester that could remove it.
     let is_version =
         overwrite::history_of(draft, name)?.is_some_and(|bucket| bucket.versioning() != Versioning::Off);
@@ -125,6 +127,8 @@ fn refusal(
 ) -> Option<Applied> {
     if !draft.head.has_mounts()
         || !RevisionKind::is_valid(revision.kind)
+        || !SaveState::is_valid(revision.save)
+        || !SaveState::is_valid(revision.replaced_save)
         || revision.xattrs.len() > XATTR_BYTES
         || revision.tree.len() > draft.rules().inline_bytes
     {

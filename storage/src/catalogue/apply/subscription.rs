@@ -82,7 +82,7 @@ pub(super) fn note_progress(draft: &mut Draft<'_>, note: &v1::NoteProgress) -> R
 fn redacted(added: &v1::Subscription) -> v1::Subscription {
     let target = added.target.clone().map(|target| match target {
         Target::Hook(hook) => {
-            Target::Hook(v1::Hook { url: shown(&hook.url).to_owned(), secret: Bytes::new() })
+            Target::Hook(v1::Hook { url: shown(&hook.url).to_owned(), secret: Bytes::new(), ..hook })
         }
         mirror => mirror,
     });

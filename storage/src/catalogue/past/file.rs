@@ -67,6 +67,7 @@ impl Past<'_> {
             _ => None,
         };
         v1::ListedVersion {
+            is_unfinished: old.is_unfinished(),
             ending: Some(old.ending),
             retainer: v1::Retainer::from(old.retainer).into(),
             snapshot: place.map(|place| snapshots[place].name.clone()).unwrap_or_default(),
@@ -105,6 +106,7 @@ pub(super) fn listed(name: &str, mut record: v1::FileRecord) -> v1::ListedVersio
         by: std::mem::take(&mut record.by),
         version_id: record.version_id().into(),
         lock: record.lock,
+        is_unfinished: record.is_unfinished(),
         file: Some(file::listed(name, record)),
         ..Default::default()
     }

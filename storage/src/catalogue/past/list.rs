@@ -5,31 +5,30 @@ use std::ops::{ControlFlow, Range};
 use bytes::Bytes;
 use gossamer_records::history::VersionId;
 use gossamer_records::limits::LIST_PAGE;
+use gossamer_records::name;
 use gossamer_records::rights::Rights;
 use gossamer_records::v1::{self, EndingKind, HistorySelection};
-use gossamer_records::{name, object};
 
 use super::file::listed;
+use super::lineage::{Choice, Lineage};
 use super::walk::{self, Walk};
 use super::{Past, PastError, moment};
 use crate::catalogue::client_keys::Missing;
 use crate::catalogue::groups::group;
 use crate::catalogue::rows::file;
 use crate::catalogue::rows::noncurrent::{self, Version};
-use crate::catalogue::rows::old::{self, Old, Retainer};
+use crate::catalogue::rows::old::{self, Old};
 use crate::kv::backend::{BackendError, prefix_end};
 
 /// Number of rows after which a page ends. Apply waits meanwhile, for some milliseconds.
 pub(super) const VISITS_PER_PAGE: usize = 4096;
-/// Number of old records of a name that are visited one by one, before a binary search takes over.
-const LINEAR_SEARCH_RECORDS: usize = 16;
 
 #[derive(Clone, Copy)]
 enum Selection {
     At(u64),
     All,
-    DeletedSince(u64),
-    ChangedSince(u64),
+    Deleted,
+    Changed,
     S3Versions,
 }
 
@@ -73,12 +72,8 @@ impl Past<'_> {
         let (selection, needed) = match list.selection() {
             HistorySelection::All => (Selection::All, Rights::READ),
             HistorySelection::S3Versions => (Selection::S3Versions, Rights::READ),
-            HistorySelection::Deleted => {
-                (Selection::DeletedSince(list.since()), Rights::READ | Rights::WRITE)
-            }
-            HistorySelection::Changed => {
-                (Selection::ChangedSince(list.since()), Rights::READ | Rights::WRITE)
-            }
+            HistorySelection::Deleted => (Selection::Deleted, Rights::READ | Rights::WRITE),
+            HistorySelection::Changed => (Selection::Changed, Rights::READ | Rights::WRITE),
         };
         let ranges = self.ranges(list, &list.prefix, needed)?;
         if let Some(since) = list.since {
@@ -154,9 +149,9 @@ impl Past<'_> {
             v1::HistoryCursor { name, .. } => walk::after_name(name),
         }
         .max(range.start.clone());
-        'names: while let Some(name) = match page.selection {
-            Selection::DeletedSince(_) | Selection::ChangedSince(_) => walk.next_with_versions(&from)?,
-            _ => walk.next(&from)?,
+        'names: while let Some(name) = match page.needs_old_records() {
+            true => walk.next_with_versions(&from)?,
+            false => walk.next(&from)?,
         } {
             let group = group_of(&name);
             let mut below = page.reached.version.filter(|_| page.reached.name == name).or(Some(u64::MAX));
@@ -190,17 +185,17 @@ impl Past<'_> {
     }
 
     /// Visits the next row of a name whose number is lower than `below`.
-    fn visit(
-        &self,
+    fn visit<'w>(
+        &'w self,
         page: &mut Page<'_>,
-        walk: &mut Walk<'_>,
+        walk: &mut Walk<'w>,
         name: &str,
         below: u64,
     ) -> Result<Visit, BackendError> {
-        let current = match page.selection {
+        let current = match page.needs_old_records() {
             // After a mass deletion, a scan would have to skip the removed rows of all following files.
-            Selection::DeletedSince(_) | Selection::ChangedSince(_) => file::find(&self.txn, name)?,
-            _ => walk.current(name)?,
+            true => file::find(&self.txn, name)?,
+            false => walk.current(name)?,
         };
         let current_version = current.as_ref().map_or(0, |record| record.version);
         let mut old_below = |version| walk.version_below(name, version)?.map(old::decode).transpose();
@@ -216,13 +211,8 @@ impl Past<'_> {
                 };
                 Visit { entry: record.map(|record| listed(name, record)), number: None }
             }
-            (Selection::DeletedSince(_), Some(_)) => last(None),
-            (Selection::DeletedSince(since), None) => last(old_below(below)?.filter(|old| {
-                old.ending.kind() == EndingKind::Deleted && old.ending.index > since && can_undo(old)
-            })),
-            (Selection::ChangedSince(since), current) => {
-                let first = self.first_ended_after(walk, name, since, &mut page.visits)?;
-                last(first.filter(|old| can_undo(old) && is_worth_restoring(old, since, current.as_ref())))
+            (Selection::Deleted | Selection::Changed, current) => {
+                Visit { entry: self.list_undo(page, walk, name, current)?, number: None }
             }
             (Selection::All, Some(record)) if record.version < below => {
                 Visit { number: Some(record.version), entry: Some(listed(name, record)) }
@@ -230,6 +220,8 @@ impl Past<'_> {
             (Selection::All, _) => {
                 let old = old_below(below)?;
                 let number = old.as_ref().map(|old| old.record.version);
+                let is_step = |old: &Old| old.is_unfinished() && old.ending.kind() == EndingKind::Replaced;
+                let old = old.filter(|old| page.list.lists_unfinished || !is_step(old));
                 Visit { number, ..last(old.filter(|old| self.check(old.rights(), name).is_ok())) }
             }
             (Selection::S3Versions, Some(record)) if record.first_written() < below => {
@@ -258,49 +250,46 @@ impl Past<'_> {
         Ok(visit)
     }
 
-    /// Returns the oldest record of a name that ended after the entry `since`.
-    fn first_ended_after(
-        &self,
-        walk: &mut Walk<'_>,
+    /// Returns what undo would bring back for a name.
+    fn list_undo<'w>(
+        &'w self,
+        page: &mut Page<'_>,
+        walk: &mut Walk<'w>,
         name: &str,
-        since: u64,
-        visits: &mut usize,
-    ) -> Result<Option<Old>, BackendError> {
-        let is_later = |old: &Old| old.ending.index > since;
-        let (mut first, mut high) = (None, u64::MAX);
-        for _ in 0..LINEAR_SEARCH_RECORDS {
-            let Some(old) = walk.version_below(name, high)?.map(old::decode).transpose()?.filter(is_later)
-            else {
-                return Ok(first);
-            };
-            (high, first) = (old.record.version, Some(old));
-            *visits += 1;
-        }
-        let mut low = since;
-        while low < high {
-            let middle = low.midpoint(high);
-            match old::newest_upto(&self.txn, name, middle)?.filter(is_later) {
-                Some(old) => (high, first) = (old.record.version, Some(old)),
-                None => low = middle + 1,
+        current: Option<v1::FileRecord>,
+    ) -> Result<Option<v1::ListedVersion>, BackendError> {
+        let (list, mut lineage) = (page.list, Lineage::new(&self.txn, walk, name));
+        let choice = match (page.selection, &current) {
+            (Selection::Deleted, None) => lineage.choose_deleted(list.since)?,
+            (Selection::Deleted, Some(_)) => None,
+            _ => lineage.choose_changed(list.since(), current.as_ref())?.map(|choice| match list.since {
+                Some(_) => choice,
+                None => Choice { is_added: false, ..choice },
+            }),
+        };
+        let keeps_short_lived = list.lists_short_lived || list.is_exact || list.since.is_none();
+        let entry = match (choice.filter(|choice| keeps_short_lived || !choice.is_short_lived), current) {
+            (Some(Choice { old, is_added, is_short_lived }), _) => {
+                Some(v1::ListedVersion { is_added, is_short_lived, ..self.listed_old(name, old) })
             }
-            *visits += 1;
-        }
-        Ok(first)
+            (None, Some(record)) if page.lists_added() && record.named_since() > list.since() => lineage
+                .is_added(list.since())?
+                .then(|| v1::ListedVersion { is_added: true, ..listed(name, record) }),
+            (None, _) => None,
+        };
+        // The caller counts the first row.
+        page.visits += lineage.visits.saturating_sub(1);
+        Ok(entry)
     }
 }
 
-/// A purge takes nothing away from S3 versioning.
-fn can_undo(old: &Old) -> bool {
-    !old.is_purged || old.retainer == Retainer::Versioning
-}
+impl Page<'_> {
+    fn lists_added(&self) -> bool {
+        matches!(self.selection, Selection::Changed) && self.list.lists_added && self.list.since.is_some()
+    }
 
-/// False for a file that is the same again, and for one that was only written to be renamed.
-fn is_worth_restoring(old: &Old, since: u64, current: Option<&v1::FileRecord>) -> bool {
-    let is_same = |current: &v1::FileRecord| {
-        current.blake3 == old.record.blake3
-            && (old.record.attributes.is_none() || current.attributes == old.record.attributes)
-            && object::closed(&current.object) == object::closed(&old.record.object)
-    };
-    let was_temporary = old.record.version > since && old.ending.kind() == EndingKind::Moved;
-    !was_temporary && !current.is_some_and(is_same)
+    /// Whether names without old records can be skipped.
+    fn needs_old_records(&self) -> bool {
+        matches!(self.selection, Selection::Deleted | Selection::Changed) && !self.lists_added()
+    }
 }

@@ -3,6 +3,7 @@
 //! # Layout
 //! - [`Past`]: the entry point; `moment`: times and snapshots, and whether their states are complete; `file`: one record
 //! - `list`: pages of records; [`Differences`]: what a rollback changes; `walk`: visits names in order
+//! - `lineage`: chooses the record of a name that undo brings back
 //! - `due`: what the leader has to release; `recent`: records that running downloads may still need
 //! - `reach`: how far undo reaches back; `releasable`: the space that it holds; `damaged`: records that lack chunks
 //!
@@ -14,6 +15,7 @@ mod damaged;
 mod differences;
 mod due;
 mod file;
+mod lineage;
 mod list;
 mod moment;
 mod reach;

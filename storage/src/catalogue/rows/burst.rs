@@ -1,4 +1,4 @@
-//! `y` name -> [`Burst`], while the newest short-lived record of that name is retained.
+//! `y` name -> [`Burst`], while the newest short-lived record of that name is retained. That of unfinished records has a NUL after the name.
 
 use bytes::Bytes;
 use prost::Message;
@@ -26,10 +26,25 @@ pub(in super::super) struct Burst {
     pub spans_second: bool,
 }
 
-pub(in super::super) fn key(name: &str) -> Bytes {
-    [b"y", name.as_bytes()].concat().into()
+/// Which records of a name a burst counts.
+#[derive(Clone, Copy)]
+pub(in super::super) enum Series {
+    Saves,
+    Unfinished,
 }
 
-pub(in super::super) fn find(txn: &Transaction<'_>, name: &str) -> Result<Option<Burst>, BackendError> {
-    txn.get(&key(name))?.map(|value| message(value, "a burst")).transpose()
+pub(in super::super) fn key(name: &str, series: Series) -> Bytes {
+    let end: &[u8] = match series {
+        Series::Saves => b"",
+        Series::Unfinished => b"\0",
+    };
+    [b"y", name.as_bytes(), end].concat().into()
+}
+
+pub(in super::super) fn find(
+    txn: &Transaction<'_>,
+    name: &str,
+    series: Series,
+) -> Result<Option<Burst>, BackendError> {
+    txn.get(&key(name, series))?.map(|value| message(value, "a burst")).transpose()
 }

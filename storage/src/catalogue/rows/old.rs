@@ -4,12 +4,14 @@
 
 use bytes::Bytes;
 use gossamer_records::history::bucket_of;
+use gossamer_records::mount::{REGULAR, TYPE_BITS};
 use gossamer_records::rights::Rights;
-use gossamer_records::v1;
+use gossamer_records::save::SETTLED_AFTER;
+use gossamer_records::v1::{self, EndingKind, SaveState};
 use prost::Message;
 
 use super::{message, versioned};
-use crate::kv::backend::BackendError;
+use crate::kv::backend::{BackendError, after};
 use crate::kv::transaction::Transaction;
 
 /// First byte of the keys of old records.
@@ -51,6 +53,29 @@ impl Old {
     /// Whether it was the current record at the end of the entry with this index.
     pub(in super::super) fn was_current_at(&self, index: u64) -> bool {
         (self.record.version..self.ending.index).contains(&index)
+    }
+
+    /// Whether it ended less than a minute after its content was written.
+    pub(in super::super) fn was_brief(&self) -> bool {
+        u128::from(self.ending.unix_ms.abs_diff(self.record.modified_ms)) < SETTLED_AFTER.as_millis()
+    }
+
+    /// Whether it was only a step of a save. Without a mark, only the empty record at the beginning can be recognized.
+    pub(in super::super) fn is_unfinished(&self) -> bool {
+        let is_empty = self.record.size == 0;
+        match self.record.save() {
+            SaveState::Finished => false,
+            SaveState::Unfinished => is_empty || self.was_brief(),
+            SaveState::Unknown => self.is_placeholder() && self.was_brief(),
+        }
+    }
+
+    /// Whether it is an empty file of a mount, and was replaced.
+    pub(in super::super) fn is_placeholder(&self) -> bool {
+        let is_regular = |posix: v1::Posix| posix.inode != 0 && posix.mode & TYPE_BITS == REGULAR;
+        self.record.size == 0
+            && self.record.posix.is_some_and(is_regular)
+            && self.ending.kind() == EndingKind::Replaced
     }
 
     /// The rights that are needed to read it.
@@ -129,6 +154,17 @@ pub(in super::super) fn newest_upto(
 ) -> Result<Option<Old>, BackendError> {
     let mut rows = txn.scan(&key(name, version), &versioned::end(KIND, name), 1)?;
     rows.pop().map(|(_, value)| decode(value)).transpose()
+}
+
+/// Returns the newest old records of a name with at least this version.
+pub(in super::super) fn newest_from(
+    txn: &Transaction<'_>,
+    name: &str,
+    version: u64,
+    limit: usize,
+) -> Result<Vec<Old>, BackendError> {
+    let rows = txn.scan(&key(name, u64::MAX), &after(&key(name, version)), limit)?;
+    rows.into_iter().map(|(_, value)| decode(value)).collect()
 }
 
 /// Returns the common prefix of the queue of what undo retains in a bucket.

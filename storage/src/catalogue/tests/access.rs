@@ -121,8 +121,9 @@ fn logins() {
 #[test]
 fn what_a_key_needs() {
     let mut store = Store::new();
-    let in_scope =
-        |scope: &str| vec![v1::Grant { scope: scope.into(), rights: Rights::READ.number().into() }];
+    let in_scope = |scope: &str| {
+        vec![v1::Grant { scope: scope.into(), rights: Rights::READ.number().into(), ..Default::default() }]
+    };
     let good = key("anna");
     for bad in [
         v1::AddKey { name: "Anna".into(), ..good.clone() },

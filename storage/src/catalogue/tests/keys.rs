@@ -57,6 +57,7 @@ fn grants(grants: &[(&str, Rights)]) -> Vec<v1::Grant> {
     let one = |(scope, rights): &(&str, Rights)| v1::Grant {
         scope: (*scope).to_owned(),
         rights: rights.number().into(),
+        ..Default::default()
     };
     grants.iter().map(one).collect()
 }

@@ -16,7 +16,10 @@ fn subscribe(prefix: &str, target: Target) -> Kind {
 }
 
 fn hook(prefix: &str, url: &str) -> Kind {
-    subscribe(prefix, Target::Hook(v1::Hook { url: url.into(), secret: vec![7; 32].into() }))
+    subscribe(
+        prefix,
+        Target::Hook(v1::Hook { url: url.into(), secret: vec![7; 32].into(), only_saves: false }),
+    )
 }
 
 fn mirror(prefix: &str, there: &str) -> Kind {

@@ -13,7 +13,7 @@
 
 mod amend;
 mod bucket;
-mod burst;
+pub(super) mod burst;
 pub(super) mod lock;
 mod lost;
 mod purge;

@@ -4,7 +4,7 @@
 
 use bytes::Bytes;
 use gossamer_records::history::bucket_of;
-use gossamer_records::v1;
+use gossamer_records::{level, v1};
 use prost::Message;
 
 use super::burst;
@@ -29,11 +29,13 @@ pub(super) fn ended(
     record: &v1::FileRecord,
     kind: v1::EndingKind,
 ) -> Old {
+    let tells_mount = kind != v1::EndingKind::Replaced && draft.head.globals.level() >= level::SAVES;
     let ending = v1::Ending {
         index: draft.index,
         unix_ms: context.best_ms(),
         by: draft.name_of(context.by),
         kind: kind.into(),
+        by_mount: tells_mount.then_some(context.mount != 0),
     };
     Old {
         record: record.clone(),
@@ -53,8 +55,9 @@ pub(in super::super) fn end(
     kind: v1::EndingKind,
 ) -> Result<(), BackendError> {
     let old = ended(draft, context, record, kind);
+    let series = burst::series_of(draft, &old);
     match settle(draft, name, old)? {
-        Settled::Retained(Retainer::Undo) => burst::note(draft, context, name, record),
+        Settled::Retained(Retainer::Undo) => burst::note(draft, context, name, series, record),
         _ => Ok(()),
     }
 }
@@ -68,7 +71,7 @@ pub(super) fn pass_on(draft: &mut Draft<'_>, name: &str, old: Old) -> Result<Set
 /// Drops a record without offering it to another retainer.
 pub(super) fn discard(draft: &mut Draft<'_>, name: &str, old: &Old) -> Result<(), BackendError> {
     remove_rows(draft, name, old)?;
-    burst::forget(draft, name, old.record.version)?;
+    burst::forget(draft, name, old)?;
     release(draft, &old.record)
 }
 

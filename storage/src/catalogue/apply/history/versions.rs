@@ -13,7 +13,7 @@ use super::lock::{self, Allowed};
 use super::{retain, timeline};
 use crate::catalogue::applied::Applied;
 use crate::catalogue::apply::draft::Draft;
-use crate::catalogue::apply::{CommandContext, overwrite, references};
+use crate::catalogue::apply::{CommandContext, overwrite, references, save};
 use crate::catalogue::rows::noncurrent::{self, Noncurrent, Version};
 use crate::catalogue::rows::old;
 use crate::kv::backend::BackendError;
@@ -149,7 +149,8 @@ pub(super) fn uncover(
         first_version: row.first_written,
         // Its inode may have moved to another name.
         posix: uncovered.posix.and_then(v1::Posix::for_copy),
-        ..references::copy(&uncovered)
+        named_at: save::named_at(draft, ended),
+        ..save::finished(references::copy(&uncovered))
     };
     overwrite::store(draft, name, ended, &record)?;
     remove_noncurrent(draft, name, &row)

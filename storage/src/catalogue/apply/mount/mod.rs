@@ -17,7 +17,7 @@ use gossamer_records::v1::{self, MountRefusal, RevisionKind, command, history_ch
 use gossamer_world::known_bug::{self, KnownBug};
 
 use super::draft::Draft;
-use super::{CommandContext, move_folder};
+use super::{CommandContext, move_folder, save};
 use crate::catalogue::applied::Applied;
 use crate::kv::backend::BackendError;
 
@@ -36,6 +36,7 @@ pub(super) fn apply(
         Some(Kind::Release(held)) => lease::release(draft, context, held, sequence),
         Some(Kind::KeepOpen(keep)) => session::keep_open(draft, context, keep),
         Some(Kind::MoveFolder(moved)) => move_folder::apply(draft, context, moved),
+        Some(Kind::FinishSave(finish)) => save::finish(draft, context, finish),
         None => Ok(Applied::Invalid),
     }
 }
@@ -78,6 +79,7 @@ pub(super) fn refusal(
 /// Whether the command changes nothing that a mount could read, so that no lease holds it up.
 fn is_upkeep(context: CommandContext, command: &v1::Command) -> bool {
     let is_harmless = match &command.kind {
+        Some(command::Kind::Mount(v1::MountChange { kind: Some(Kind::FinishSave(_)) })) => return true,
         Some(command::Kind::Commit(commit)) => {
             commit.revision.as_ref().is_some_and(|it| it.kind() == RevisionKind::Merge)
         }
