@@ -206,6 +206,7 @@ async fn ask_leader(
         set_back: request.set_back,
         holding: request.holding,
         level: request.level,
+        node_id: request.node_id,
         machine_key: key.map(|key| Bytes::copy_from_slice(key.as_bytes())).unwrap_or_default(),
     };
     let task = Bytes::from(Task { kind: Some(task::Kind::Join(join)) }.encode_to_vec());

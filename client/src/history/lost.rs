@@ -11,7 +11,7 @@ impl Client {
         let (mut lost, mut after) = (Vec::new(), None);
         loop {
             let mut budget = self.budget(&*self.0.progress, "look for lost files".to_owned());
-            let list = task::Kind::ListLost(v1::ListLost { after });
+            let list = task::Kind::ListLost(v1::ListLost { after, ..Default::default() });
             let outcome::Kind::HistoryPage(page) =
                 self.ask_history(Queue::LeaderQueue, list, &mut budget).await?
             else {
