@@ -1,7 +1,7 @@
 //! Tests that the meaning of a level does not change once it is released.
 //!
-//! For each level there is a file with its part of the table, and the log of a small cluster of that release. The log gives the rows and
-//! digests that its nodes had. Neither file may change once the level is released: `.ci/run` compares them with
+//! For each level there is a file with its part of the table, and a log. The log gives the rows and digests that the nodes of
+//! that release get from it. Neither file may change once the level is released: `.ci/run` compares them with
 //! `released.sha256`.
 
 use std::collections::BTreeMap;
@@ -26,19 +26,27 @@ use crate::log::{Config, Log};
 /// Nodes of the release built snapshots at these entries.
 #[tokio::test]
 async fn level_1() {
-    let text = replayed(&LEVELS[0], include_bytes!("level-1.log"), [79, 119]).await;
+    let text = replayed(&LEVELS[0], include_bytes!("level-1.log"), |index| [79, 119].contains(&index)).await;
     assert_eq!(text, include_str!("level-1.txt"));
 }
 
 /// `verify` of the release printed the digests at these entries. The log has keys, hooks, a mirror, objects, new tokens and a removal.
 #[tokio::test]
 async fn level_2() {
-    let text = replayed(&LEVELS[1], include_bytes!("level-2.log"), [39, 51]).await;
+    let text = replayed(&LEVELS[1], include_bytes!("level-2.log"), |index| [39, 51].contains(&index)).await;
     assert_eq!(text, include_str!("level-2.txt"));
 }
 
-/// Applies a segment of a log. Returns the level's part of the table, the digests at the entries `marks`, and some rows.
-async fn replayed(level: &Level, written: &[u8], marks: [u64; 2]) -> String {
+/// The log has every field of the level's commands, and then random changes of a few files by mounts and other clients. It was composed,
+/// and the code of the release gave the digests.
+#[tokio::test]
+async fn level_3() {
+    let text = replayed(&LEVELS[2], include_bytes!("level-3.log"), |index| index.is_multiple_of(25)).await;
+    assert_eq!(text, include_str!("level-3.txt"));
+}
+
+/// Applies a segment of a log. Returns the level's part of the table, the digests at the marked entries, and some rows.
+async fn replayed(level: &Level, written: &[u8], is_marked: fn(u64) -> bool) -> String {
     let mut text = described(level);
     let dir = tempfile::tempdir().unwrap();
     let segment = dir.path().join("0000000000000001.log");
@@ -62,7 +70,7 @@ async fn replayed(level: &Level, written: &[u8], marks: [u64; 2]) -> String {
             v1::log_entry::Payload::Raise(raise) => Payload::Raise(raise),
         };
         catalogue.apply(vec![Entry { at: entry.id.unwrap().into(), payload }]).unwrap();
-        if marks.contains(&index) {
+        if is_marked(index) {
             writeln!(text, "entry {index}: digest {}", hex(&catalogue.digest())).unwrap();
         }
     }
