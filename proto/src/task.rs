@@ -17,6 +17,9 @@ pub enum TaskError {
     Unreadable,
 }
 
+/// Longest encoded `RenewMount`.
+const RENEWAL_BYTES: usize = 64;
+
 /// Checks the length first, because a list of empty names takes twelve times its bytes once it is decoded.
 pub fn decode(task: impl Buf) -> Result<task::Kind, TaskError> {
     if task.remaining() > TASK_BYTES {
@@ -32,7 +35,7 @@ pub fn stores_file(mut task: &[u8]) -> bool {
 
 /// Whether an encoded task is a `RenewMount`, and nothing else.
 pub fn renews_mount(task: &[u8]) -> bool {
-    task.len() <= 12 && matches!(decode(task), Ok(task::Kind::RenewMount(_)))
+    task.len() <= RENEWAL_BYTES && matches!(decode(task), Ok(task::Kind::RenewMount(_)))
 }
 
 #[cfg(test)]
@@ -51,7 +54,10 @@ mod tests {
         );
         assert!(stores(task::Kind::CommitWrite(v1::CommitWrite::default())));
         assert!(!stores(task::Kind::OpenWrite(v1::OpenWrite::default())) && !stores_file(&[]));
-        let renewal = Task { kind: Some(task::Kind::RenewMount(v1::RenewMount { session: u64::MAX })) };
+        let conflict = Some(v1::ByteLock { start: u64::MAX, end: u64::MAX, is_exclusive: true });
+        let answer = Some(v1::LockAnswer { conflict, number: u64::MAX });
+        let renewal =
+            Task { kind: Some(task::Kind::RenewMount(v1::RenewMount { session: u64::MAX, answer })) };
         assert!(renews_mount(&renewal.encode_to_vec()) && !renews_mount(&[]));
     }
 

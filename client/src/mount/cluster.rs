@@ -23,7 +23,7 @@ impl Client {
         let mut budget = self.budget(&*self.0.progress, "list the mounts".to_owned());
         budget.only_asks = true;
         match self
-            .ask_history(Queue::LeaderQueue, task::Kind::ReadMounts(v1::ReadMounts {}), &mut budget)
+            .ask_history(Queue::LeaderQueue, task::Kind::ReadMounts(v1::ReadMounts::default()), &mut budget)
             .await?
         {
             outcome::Kind::Mounts(all) => Ok(all.mounts),

@@ -4,7 +4,7 @@
 //!
 //! # Layout
 //! - [`Volume`]: looks up and lists names; [`File`]: one version; `read`: its content, through the `cache` of chunks
-//! - [`Session`]: changes `names`, and has [`Lease`]s, which `renewal`s keep
+//! - [`Session`]: changes `names`, and has [`Lease`]s, which `renewal`s keep; `locks`: asks about those of other mounts
 //! - [`Edit`]: a change of a file, which `write` sends whole or as patches, or for which it will `revise` some chunks; [`Staged`]: chunks
 //!   that are sent ahead; `tree`: keeps the BLAKE3 of the whole true
 //! - `cluster`: what other programs ask about mounts; `rollback`: the session in which a folder is rolled back
@@ -22,6 +22,7 @@ mod cluster;
 mod edit;
 mod error;
 mod file;
+mod locks;
 mod names;
 mod read;
 mod renewal;

@@ -1,7 +1,7 @@
 //! Tells the leader that a mount is alive, and learns from it whether the session still exists.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use gossamer_proto::mount::TRUSTED_FOR;
@@ -11,6 +11,7 @@ use prost::Message;
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
 
+use super::locks::FindConflict;
 use super::{Inode, Lease, SessionId, lock};
 use crate::Client;
 
@@ -39,6 +40,7 @@ pub(super) struct Renewal {
     pub(super) leases: Mutex<BTreeSet<u64>>,
     /// Asks for a renewal at once.
     pub(super) due: Notify,
+    pub(super) find_conflict: OnceLock<Box<FindConflict>>,
 }
 
 impl Renewal {
@@ -48,6 +50,7 @@ impl Renewal {
             wanted: watch::Sender::default(),
             leases: Mutex::default(),
             due: Notify::new(),
+            find_conflict: OnceLock::new(),
         }
     }
 
@@ -64,20 +67,29 @@ impl Renewal {
         });
     }
 
+    fn answer_question(&self, question: v1::LockQuestion) -> Option<v1::LockAnswer> {
+        let conflict = self.find_conflict.get()?(Inode(question.file?.inode), question.lock?);
+        Some(v1::LockAnswer { conflict, number: question.number })
+    }
+
     pub(super) async fn run(self: Arc<Self>, client: Client, id: SessionId) {
-        let task = v1::Task { kind: Some(task::Kind::RenewMount(v1::RenewMount { session: id.0 })) }
-            .encode_to_vec()
-            .into();
+        let mut lock_answer = None;
         let (mut pause, mut refusals) = (IDLE_INTERVAL, 0);
         while !self.is_ended() {
             let _ = timeout(pause, self.due.notified()).await;
+            let renewal = v1::RenewMount { session: id.0, answer: lock_answer.take() };
+            let task = v1::Task { kind: Some(task::Kind::RenewMount(renewal)) }.encode_to_vec().into();
             let sent = client.0.operations.now();
             // A later answer would confirm nothing.
             let answer = client.attempt(Queue::LeaderQueue, &task, TRUSTED_FOR, &mut false, &[]).await;
             let has_leases = !lock(&self.leases).is_empty();
             pause = if has_leases { RETRY_PAUSE } else { LEASE_INTERVAL };
             match answer.map(|answer| answer.kind) {
-                Ok(outcome::Kind::MountRenewed(v1::MountRenewed { wanted })) => {
+                Ok(outcome::Kind::MountRenewed(v1::MountRenewed { wanted, question })) => {
+                    lock_answer = question.and_then(|question| self.answer_question(question));
+                    if lock_answer.is_some() {
+                        self.due.notify_one();
+                    }
                     refusals = 0;
                     self.note(Standing::Confirmed(sent));
                     if !wanted.is_empty() || !self.wanted.borrow().is_empty() {

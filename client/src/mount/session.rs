@@ -13,7 +13,7 @@ use tokio::sync::watch;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::renewal::{Renewal, Standing};
-use super::{Inode, MountError, Volume, lock};
+use super::{Inode, MountError, Volume, lock, locks};
 
 /// Identifies a mount session. People see 16 hexadecimal digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -118,6 +118,27 @@ impl Session {
         self.change(Kind::Release(lease)).await?;
         lock(&self.renewal.leases).remove(&inode);
         Ok(())
+    }
+
+    /// Returns a lock of another mount that is in the way of `wanted`. Changes no lease.
+    #[doc(hidden)]
+    pub async fn test_lock(
+        &self,
+        file: &Lease,
+        wanted: v1::ByteLock,
+    ) -> Result<Option<v1::ByteLock>, MountError> {
+        let file = Some(self.encoded(file));
+        let question = v1::LockQuestion { file, lock: Some(wanted), session: self.id.0, number: 0 };
+        locks::ask_leader(&self.volume.client, question).await
+    }
+
+    /// Sets what answers these questions of other mounts. Until then, each lease counts as a lock on its whole file.
+    #[doc(hidden)]
+    pub fn answer_lock_tests(
+        &self,
+        find_conflict: impl Fn(Inode, v1::ByteLock) -> Option<v1::ByteLock> + Send + Sync + 'static,
+    ) {
+        self.renewal.find_conflict.get_or_init(|| Box::new(find_conflict));
     }
 
     /// Its file leases that others have asked for between the last two renewals.

@@ -76,7 +76,10 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
         task::Kind::ReadHistory(_) => Box::pin(history::await_level(lead)).await,
         task::Kind::ListLost(list) => Box::pin(history::lost::list(lead, list)).await,
         task::Kind::ChangeMount(change) => Box::pin(mounts::change(lead, change, term)).await,
-        task::Kind::RenewMount(renew) => Box::pin(mounts::renew(lead, renew.session, claim.by, term)).await,
+        task::Kind::RenewMount(renew) => Box::pin(mounts::renew(lead, renew, claim.by, term)).await,
+        task::Kind::ReadMounts(v1::ReadMounts { question: Some(question) }) => {
+            Box::pin(mounts::test_lock(lead, question, claim.by, term)).await
+        }
         task::Kind::ReadMounts(_) => Box::pin(mounts::list(lead, claim.by, term)).await,
         task::Kind::Mark(_) => mark(lead, term).await,
         task::Kind::Join(join) => Box::pin(admit::admit(lead, join, term)).await,

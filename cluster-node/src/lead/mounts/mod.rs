@@ -1,9 +1,10 @@
-//! Renews mount sessions, and ends those that are silent (ADR 74). [`renewals`] has the times.
+//! Renews mount sessions, and ends those that are silent (ADR 74). [`renewals`] has the times, and [`questions`] asks mounts about their locks.
 //!
 //! # Invariant
 //! No leader ends a session for its silence within [`MAX_SILENCE`] after a renewal that was confirmed. Fencing does not depend on that: apply
 //! refuses the commands of an ended session, whenever it has ended.
 
+mod questions;
 mod renewals;
 
 use std::collections::BTreeMap;
@@ -20,6 +21,7 @@ use tokio_util::sync::CancellationToken;
 use super::Lead;
 use super::level::lacks;
 use crate::steal::answer::{Answer, unavailable};
+pub(super) use questions::test_lock;
 use renewals::Mount;
 pub use renewals::Renewals;
 
@@ -112,7 +114,8 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeMount, term: u64) -> Ans
     lead.write.change_mount(task, term).await
 }
 
-pub(super) async fn renew(lead: &Lead, session: u64, by: u64, term: u64) -> Answer {
+pub(super) async fn renew(lead: &Lead, renewal: v1::RenewMount, by: u64, term: u64) -> Answer {
+    let v1::RenewMount { session, answer } = renewal;
     // If this node does not know the session yet, its silence will count from a later moment.
     if exists(lead, session, by)
         && let Err(answer) = hear(lead, session, term).await
@@ -123,8 +126,11 @@ pub(super) async fn renew(lead: &Lead, session: u64, by: u64, term: u64) -> Answ
         Err(error) => unavailable(error),
         Ok(at) if at.term != term => unavailable("this node no longer leads"),
         Ok(_) if exists(lead, session, by) => {
-            let wanted = lead.renewals.with(term, session, Mount::take_wanted).unwrap_or_default();
-            Answer::Done(outcome::Kind::MountRenewed(v1::MountRenewed { wanted }))
+            let renewed = lead.renewals.with(term, session, |mount| v1::MountRenewed {
+                wanted: mount.take_wanted(),
+                question: mount.questions.exchange(answer),
+            });
+            Answer::Done(outcome::Kind::MountRenewed(renewed.unwrap_or_default()))
         }
         Ok(_) if lead.catalogue.access().is_none() => unavailable("this node is about to get the catalogue"),
         Ok(_) => refused(MountRefusal::Ended.into()),
@@ -163,7 +169,10 @@ pub(super) async fn list(lead: &Lead, by: u64, term: u64) -> Answer {
             .entry(held.session)
             .and_modify(|mount| mount.locked.extend(held.lease.map(|lease| lease.name)));
     }
-    Answer::Done(outcome::Kind::Mounts(v1::MountStates { mounts: mounts.into_values().collect() }))
+    Answer::Done(outcome::Kind::Mounts(v1::MountStates {
+        mounts: mounts.into_values().collect(),
+        answer: None,
+    }))
 }
 
 fn exists(lead: &Lead, session: u64, by: u64) -> bool {

@@ -10,6 +10,8 @@ use std::time::Duration;
 use gossamer_proto::v1::MountLease;
 use tokio::time::Instant;
 
+use super::questions::Questions;
+
 /// Maximum number of wanted leases in the answer to one renewal.
 const MAX_WANTED: usize = 1024;
 
@@ -27,6 +29,7 @@ pub(super) struct Mount {
     heard: Instant,
     is_condemned: bool,
     wanted: BTreeMap<u64, MountLease>,
+    pub(super) questions: Questions,
 }
 
 impl Renewals {
@@ -36,7 +39,12 @@ impl Renewals {
         if known.number < term {
             *known = Term { number: term, mounts: BTreeMap::new() };
         }
-        let new = || Mount { heard: Instant::now(), is_condemned: false, wanted: BTreeMap::new() };
+        let new = || Mount {
+            heard: Instant::now(),
+            is_condemned: false,
+            wanted: BTreeMap::new(),
+            questions: Questions::default(),
+        };
         (known.number == term).then(|| change(known.mounts.entry(session).or_insert_with(new)))
     }
 

@@ -23,7 +23,7 @@ use super::convert::{self, attr, entry, errno, has, name, new, purpose};
 use crate::content::open::HandleId;
 use crate::content::write::Position;
 use crate::locks::LockOwner::{Fcntl, Flock};
-use crate::locks::{Lock, WHOLE_FILE};
+use crate::locks::{Lock, Question, WHOLE_FILE};
 use crate::names::change::New;
 use crate::node::{Node, NodeId};
 use crate::state::FileSystem;
@@ -253,8 +253,9 @@ impl AsyncFilesystem for Requests {
     ) -> Result<Option<LockResponse>> {
         let (owner, range) = (Fcntl(owner.0), start..last + 1);
         let sharing = convert::sharing(kind).ok_or(Errno::EINVAL)?;
-        let lock = Lock { owner, handle: HandleId(fh.0), range, sharing, pid: 0 };
-        Ok(self.wait(cx, self.0.test_lock(NodeId(ino.0), lock)).await?.map(convert::lock))
+        let wanted = Lock { owner, handle: HandleId(fh.0), range, sharing, pid: 0 };
+        let question = Question { id: NodeId(ino.0), wanted };
+        Ok(self.wait(cx, question.find_conflict(&self.0)).await?.map(convert::lock))
     }
 
     async fn setlk(

@@ -116,6 +116,7 @@ impl FileSystem {
     /// Releases idle and wanted leases until the session ends.
     pub(crate) async fn tend_leases(self: &Arc<Self>) {
         let Ok(session) = self.session().await else { return };
+        super::question::answer_others(self, &session);
         let mut wishes = session.wanted();
         while !session.is_ended() {
             let is_any_wanted = self.state().leases.values().any(|held| held.phase != Phase::Held);

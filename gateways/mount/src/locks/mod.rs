@@ -1,4 +1,5 @@
 //! File locks across machines. The cluster gives a [`lease`] on a file to one mount, whose [`table`] then decides between processes.
+//! A [`question`] about a lock needs no lease.
 //!
 //! # Invariants
 //! - A shared mount grants a lock only under a lease that was recently confirmed.
@@ -8,6 +9,7 @@
 //! - Deadlocks are not detected, and waiters are served in no order.
 
 mod lease;
+mod question;
 mod table;
 
 use std::ops::Range;
@@ -22,6 +24,7 @@ use crate::node::NodeId;
 use crate::state::FileSystem;
 use lease::Cover;
 pub(crate) use lease::{HeldLease, LEASE_POLL_INTERVAL};
+pub(crate) use question::Question;
 pub(crate) use table::{Lock, LockOwner, Sharing, Table};
 
 /// All bytes that a lock can cover.
@@ -89,14 +92,6 @@ impl FileSystem {
             }
             unlocked.await;
         }
-    }
-
-    /// A lock that is in the way of this one. Those of another mount appear as one on the whole file.
-    pub(crate) async fn test_lock(self: &Arc<Self>, id: NodeId, lock: Lock) -> Result<Option<Lock>> {
-        Ok(match self.wait_for_handover(id).await? {
-            true => self.state().locks.conflict(id, &lock).cloned(),
-            false => Some(Lock { range: WHOLE_FILE, sharing: Sharing::Exclusive, pid: 0, ..lock }),
-        })
     }
 
     async fn wait_for_handover(self: &Arc<Self>, id: NodeId) -> Result<bool> {

@@ -28,6 +28,13 @@ pub(crate) struct Lock {
     pub(crate) pid: u32,
 }
 
+impl Lock {
+    /// Whether another owner of the same family cannot have this range at the same time.
+    pub(super) fn excludes(&self, range: &Range<u64>, sharing: Sharing) -> bool {
+        overlap(&self.range, range) && [self.sharing, sharing].contains(&Sharing::Exclusive)
+    }
+}
+
 /// Has no entry for a file without locks.
 #[derive(Default)]
 pub(crate) struct Table(HashMap<NodeId, Vec<Lock>>);
@@ -41,12 +48,15 @@ impl Table {
         self.0.contains_key(&id)
     }
 
+    pub(super) fn files(&self) -> impl Iterator<Item = (&NodeId, &Vec<Lock>)> {
+        self.0.iter()
+    }
+
     pub(super) fn conflict(&self, id: NodeId, wanted: &Lock) -> Option<&Lock> {
         self.0.get(&id)?.iter().find(|held| {
             held.owner != wanted.owner
                 && std::mem::discriminant(&held.owner) == std::mem::discriminant(&wanted.owner)
-                && overlap(&held.range, &wanted.range)
-                && [held.sharing, wanted.sharing].contains(&Sharing::Exclusive)
+                && held.excludes(&wanted.range, wanted.sharing)
         })
     }
 

@@ -2,9 +2,11 @@
 
 import errno
 import fcntl
+import json
 import os
 import signal
 import sqlite3
+import struct
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import chdir, closing
@@ -48,6 +50,45 @@ def locks() -> None:
     assert [errno_of(os.fsync, former), errno_of(os.unlink, "a/count"), errno_of(os.close, former)] == [errno.EIO] * 3
     assert Path("a/count").read_text() == "new"
     wait(lambda: errno_of(os.unlink, "a/count") is None)
+
+
+def conflict(path: str, kind: int, start: int = 0) -> tuple[int, int, int] | None:
+    """Kind, start and length of the lock that is in the way of one from `start` to the end of the file."""
+    with open(path, "rb") as file:
+        answer = fcntl.fcntl(file, fcntl.F_GETLK, struct.pack("hhqqi4x", kind, os.SEEK_SET, start, 0, 0))
+    kind, _, start, length, _ = struct.unpack("hhqqi4x", answer)
+    return None if kind == fcntl.F_UNLCK else (kind, start, length)
+
+
+def leases(folder: str) -> list[str]:
+    mounts = map(json.loads, gossamer("mounts", "--json").splitlines())
+    return [name for one in mounts for name in one["locked"] if name.startswith(folder)]
+
+
+def questions() -> None:
+    """Whoever asks about a lock learns the truth, takes no lease, and evicts nobody."""
+    owner, exclusive = mount("try/asked/", "o"), mount("try/alone/", "e", "--exclusive")
+    Path("o/free").touch()
+    with open("o/f", "w+b", buffering=0) as file, open("e/f", "w+b") as alone, open("o/unstored", "wb", buffering=0) as unstored:
+        os.fsync(file)
+        os.fsync(alone)
+        fcntl.flock(file, fcntl.LOCK_SH)
+        assert [conflict(f"b/{name}", fcntl.F_WRLCK) for name in ("asked/free", "asked/f", "alone/f")] == [None] * 3
+        for locked, path in (file, "b/asked/f"), (alone, "b/alone/f"):
+            fcntl.lockf(locked, fcntl.LOCK_SH, 5, 10)
+            assert conflict(path, fcntl.F_WRLCK) == (fcntl.F_RDLCK, 10, 5)
+            assert conflict(path, fcntl.F_RDLCK) is None and conflict(path, fcntl.F_WRLCK, 15) is None
+        fcntl.lockf(file, fcntl.LOCK_EX)
+        assert conflict("b/asked/f", fcntl.F_RDLCK) == (fcntl.F_WRLCK, 0, 0)
+        unstored.write(b"work")
+        owner.send_signal(signal.SIGSTOP)
+        wait(lambda: conflict("b/asked/f", fcntl.F_RDLCK) is None)
+        assert leases("try/asked/") == ["try/asked/f"]
+        owner.send_signal(signal.SIGCONT)
+    assert gossamer("cat", "try/asked/unstored") == b"work"
+    for process in owner, exclusive:
+        process.terminate()
+        assert process.wait(30) == 0
 
 
 def committed(side: str) -> set[tuple[int, str]]:
@@ -106,4 +147,5 @@ begin()
 nothing_outlives_its_mount()
 started_in_the_mount_point()
 locks()
+questions()
 takeover()

@@ -1,0 +1,32 @@
+//! Questions about file locks, which take no lease.
+
+use gossamer_proto::v1::{self, Queue, outcome, task};
+
+use super::{Inode, MountError};
+use crate::Client;
+
+/// Returns a lock of this machine that is in the way of the given one.
+pub(super) type FindConflict = dyn Fn(Inode, v1::ByteLock) -> Option<v1::ByteLock> + Send + Sync;
+
+/// Returns a lock of another mount that is in the way.
+pub(super) async fn ask_leader(
+    client: &Client,
+    question: v1::LockQuestion,
+) -> Result<Option<v1::ByteLock>, MountError> {
+    let mut budget = client.mount_budget();
+    budget.only_asks = true;
+    let task = task::Kind::ReadMounts(v1::ReadMounts { question: Some(question.clone()) });
+    let outcome::Kind::Mounts(states) = client.ask_history(Queue::LeaderQueue, task, &mut budget).await?
+    else {
+        return Err(MountError::nonsense("no mounts in the answer"));
+    };
+    if let Some(answer) = states.answer {
+        return Ok(answer.conflict);
+    }
+    // A leader of release 0.3.0 tells only who has which leases.
+    let name = question.file.unwrap_or_default().name;
+    let is_other =
+        |mount: &&v1::MountState| mount.session.as_ref().is_some_and(|it| it.id != question.session);
+    let is_leased = states.mounts.iter().filter(is_other).any(|mount| mount.locked.contains(&name));
+    Ok(question.lock.filter(|_| is_leased).map(|lock| v1::ByteLock { is_exclusive: true, ..lock }))
+}
