@@ -17,8 +17,8 @@ use crate::storage::extents::Chunks;
 pub struct Link {
     /// The node, while it serves. A clone has to be dropped when this changes, or the node cannot open its stores again.
     pub node: watch::Sender<Option<ServingNode>>,
-    /// What the node reports of each job, by its id.
-    pub progress: watch::Sender<BTreeMap<Bytes, BackupProgress>>,
+    /// What the node reports of each job, by its id. `None`: its machine has no usable file for the job.
+    pub progress: watch::Sender<BTreeMap<Bytes, Option<BackupProgress>>>,
 }
 
 /// What a backup needs of a node.

@@ -85,8 +85,8 @@ pub struct Sources {
     pub reported: ReportedQueues,
     /// The MQTT broker of this machine, if it has one.
     pub broker: Option<Broker>,
-    /// The backup jobs that this machine runs.
-    pub backup_progress: watch::Receiver<BTreeMap<Bytes, BackupProgress>>,
+    /// The backup jobs, with the progress of those that this machine runs.
+    pub backup_progress: watch::Receiver<BTreeMap<Bytes, Option<BackupProgress>>>,
 }
 
 /// The report names a leader only if this node has heard from it within this time. A leader sends at least five heartbeats in this time.
@@ -253,6 +253,7 @@ impl Sources {
         let mqtt_addr = self.broker.as_ref().and_then(|broker| broker.address(host)).unwrap_or_default();
         let access = self.catalogue.access();
         let has_rows = access.is_some();
+        let jobs = self.backup_progress.borrow().clone();
         let backups =
             access.as_ref().filter(|_| view.voters.contains(&view.id)).map(|access| access.backups.clone());
         let outlook = self.chunks.outlook();
@@ -330,7 +331,8 @@ impl Sources {
             alerts: reported_alerts(&self.world.alerts),
             closed_ports: cached.closed_ports.clone(),
             backups: backups.filter(|backups| *backups != Backups::default()),
-            backup_progress: self.backup_progress.borrow().values().cloned().collect(),
+            backup_progress: jobs.values().flatten().cloned().collect(),
+            lacked_backups: jobs.into_iter().filter(|(_, own)| own.is_none()).map(|(id, _)| id).collect(),
             mqtt_addr,
             relays: self.broker.as_ref().map(Broker::relays).unwrap_or_default(),
             mqtt_clients: counts.clients,

@@ -5,7 +5,7 @@
 use jiff::civil::{Time, datetime};
 use jiff::fmt::{strtime, temporal::Pieces};
 use jiff::tz::{Offset, TimeZone};
-use jiff::{SignedDuration, Timestamp};
+use jiff::{SignedDuration, Span, Timestamp};
 
 pub use jiff::civil::DateTime;
 
@@ -35,6 +35,35 @@ fn unix_ms_at(local: DateTime, offset: Offset) -> Option<u64> {
 pub fn local_time(unix_ms: u64) -> Option<Time> {
     let at = Timestamp::from_millisecond(unix_ms.try_into().ok()?).ok()?;
     Some(TimeZone::system().to_datetime(at).time())
+}
+
+/// The name of that zone, such as `Europe/Berlin`, if it has one.
+pub fn local_zone() -> Option<String> {
+    TimeZone::system().iana_name().map(str::to_owned)
+}
+
+/// Reads a time of day, such as `03:00`, as its hour and minute.
+pub fn read_time_of_day(text: &str) -> Option<(u8, u8)> {
+    let time = Time::strptime("%H:%M", text).ok()?;
+    Some((time.hour().unsigned_abs(), time.minute().unsigned_abs()))
+}
+
+/// The Unix time at which the clocks of a zone show this hour and minute on the `days`-th day on which they do so after `after_ms`. A time
+/// that the clocks skip comes that much later, and one that they repeat counts once. The local zone stands in for an unknown one.
+pub fn next_time_of_day(
+    after_ms: u64,
+    days: u64,
+    (hour, minute): (u8, u8),
+    zone: Option<&str>,
+) -> Option<u64> {
+    let zone = zone.and_then(|name| TimeZone::get(name).ok()).unwrap_or_else(TimeZone::system);
+    let time = Time::new(hour.try_into().ok()?, minute.try_into().ok()?, 0, 0).ok()?;
+    let today = zone.to_datetime(Timestamp::from_millisecond(after_ms.try_into().ok()?).ok()?).date();
+    let time_on = |days_later: u64| {
+        let day = today.checked_add(Span::new().try_days(i64::try_from(days_later).ok()?).ok()?).ok()?;
+        u64::try_from(zone.to_timestamp(day.to_datetime(time)).ok()?.as_millisecond()).ok()
+    };
+    time_on(if time_on(0)? > after_ms { days.saturating_sub(1) } else { days })
 }
 
 /// Reads a time by RFC 3339 as Unix time in milliseconds, also with a blank for the T. Without a time zone it is in UTC.

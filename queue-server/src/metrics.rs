@@ -115,13 +115,16 @@ fn backups(scrape: &mut Scrape, jobs: &[JobStatus<'_>]) {
         scrape.numbers(name, help, jobs.iter().map(|it| (vec![("name", it.job.name.clone())], value(it))));
     };
     let help = "Time of the state that the last good backup has; 0 before the first.";
-    add("backup_last_success_timestamp_seconds", help, |it| it.job.succeeded_ms().unwrap_or(0) / 1000);
+    add("backup_last_success_timestamp_seconds", help, |it| it.good_ms().unwrap_or(0) / 1000);
     let help = "Age of the last good backup or, before the first, of the job.";
     add("backup_age_seconds", help, |it| {
         it.age_ms().unwrap_or_else(|| it.now_ms.saturating_sub(it.job.added_ms)) / 1000
     });
     add("backup_overdue", "Whether two intervals have passed without a good backup.", |it| {
         it.is_overdue().into()
+    });
+    add("backup_good", "Whether there is a backup, and nothing is known against it.", |it| {
+        it.is_good().into()
     });
     add("backup_failed", "Whether the last run has failed.", |it| it.job.failed.is_some().into());
 }

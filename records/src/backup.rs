@@ -1,5 +1,6 @@
 //! The jobs that back up a cluster. Apply depends on the limits here, so they never change.
 
+use crate::history::MINUTE_MS;
 use crate::v1::{BackupJob, Backups};
 
 /// Maximum number of jobs. Heartbeats carry all of them.
@@ -8,6 +9,8 @@ pub const MAX_JOBS: usize = 16;
 pub const ID_BYTES: usize = 16;
 /// Maximum length of a problem, or of a machine's name.
 pub const MAX_TEXT_BYTES: usize = 2048;
+/// How far the date of a backup may be ahead of a clock before it counts as wrong. Apply does not use it.
+const CLOCK_TOLERANCE_MS: u64 = 10 * MINUTE_MS;
 /// What [`is_name`] accepts, for messages.
 pub const NAME_RULE: &str =
     "the name of a backup has 1 to 32 letters, digits, `-` or `_`, and begins with a letter or digit";
@@ -42,14 +45,25 @@ impl BackupJob {
         self.plan.as_ref().map_or("", |plan| &plan.machine)
     }
 
-    /// The time of the state that the last good backup has.
+    /// The time of the state that the last backup has, complete or not.
     pub fn succeeded_ms(&self) -> Option<u64> {
         self.succeeded.as_ref().map(|run| run.unix_ms)
     }
 
-    /// Whether two intervals have passed without a good backup.
+    /// The time of the last backup that lacks no file.
+    pub fn complete_ms(&self) -> Option<u64> {
+        let run = self.succeeded.as_ref()?;
+        if run.lost_files == 0 { Some(run.unix_ms) } else { Some(run.complete_ms).filter(|ms| *ms > 0) }
+    }
+
+    /// Whether the last backup is dated after `now_ms`, by more than clocks usually differ.
+    pub fn is_postdated(&self, now_ms: u64) -> bool {
+        self.succeeded_ms().is_some_and(|then_ms| then_ms.saturating_sub(now_ms) > CLOCK_TOLERANCE_MS)
+    }
+
+    /// Whether two intervals have passed without a complete backup.
     pub fn is_overdue(&self, now_ms: u64) -> bool {
-        let age_ms = now_ms.saturating_sub(self.succeeded_ms().unwrap_or(self.added_ms));
+        let age_ms = now_ms.saturating_sub(self.complete_ms().unwrap_or(self.added_ms));
         self.every_ms().is_some_and(|every| age_ms > every.saturating_mul(2))
     }
 

@@ -18,24 +18,44 @@ pub fn wanted(fstab: &[u8]) -> Vec<PathBuf> {
     lines(fstab).filter_map(wanted).collect()
 }
 
+/// A line of mountinfo.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Mount<'a> {
+    /// The mount point.
+    pub at: PathBuf,
+    /// The folder of the file system that is seen there. Only for a bind mount or a subvolume is it not `/`.
+    pub root: PathBuf,
+    /// The type of the file system, such as `ext4` or `fuse.sshfs`.
+    pub kind: &'a [u8],
+    /// What is mounted, such as `/dev/sda1`.
+    pub source: PathBuf,
+}
+
 /// The current mount points. What the kernel would only mount on first access (`autofs`) does not count.
 pub fn mounted(mountinfo: &[u8]) -> Vec<PathBuf> {
-    mounts(mountinfo).map(|(at, _)| at).collect()
+    mounts(mountinfo).map(|mount| mount.at).collect()
 }
 
 /// The type of the file system that a folder is on, such as `ext4` or `fuse.sshfs`. The path must have no symbolic links.
 pub fn kind<'a>(folder: &Path, mountinfo: &'a [u8]) -> Option<&'a [u8]> {
-    // If several file systems have the same mount point, the last one hides the others.
-    let above = mounts(mountinfo).filter(|(at, _)| folder.starts_with(at));
-    above.max_by_key(|(at, _)| at.components().count()).map(|(_, kind)| kind)
+    find_mount(folder, mountinfo).map(|mount| mount.kind)
 }
 
-fn mounts(mountinfo: &[u8]) -> impl Iterator<Item = (PathBuf, &[u8])> {
+/// The mount that a folder is in. The path must have no symbolic links.
+pub fn find_mount<'a>(folder: &Path, mountinfo: &'a [u8]) -> Option<Mount<'a>> {
+    // If several file systems have the same mount point, the last one hides the others.
+    let above = mounts(mountinfo).filter(|mount| folder.starts_with(&mount.at));
+    above.max_by_key(|mount| mount.at.components().count())
+}
+
+fn mounts(mountinfo: &[u8]) -> impl Iterator<Item = Mount<'_>> {
     lines(mountinfo).filter_map(|line| {
         let words: Vec<&[u8]> = words(line).collect();
         // There may be any number of other fields between the options and the type.
-        let kind = *words.iter().skip(6).skip_while(|word| **word != b"-").nth(1)?;
-        (kind != b"autofs").then(|| path(words[4])).flatten().map(|at| (at, kind))
+        let mut last = words.iter().skip(6).skip_while(|word| **word != b"-").skip(1).copied();
+        let kind = last.next().filter(|kind| *kind != b"autofs")?;
+        let source = OsString::from_vec(unescaped(last.next().unwrap_or_default())).into();
+        Some(Mount { at: path(words[4])?, root: path(words[3]).unwrap_or_default(), kind, source })
     })
 }
 
@@ -141,6 +161,8 @@ mod tests {
         for (folder, expected) in [("/mnt/backup/x", "btrfs"), ("/mnt/nas", "ext4"), ("/mnt", "ext4")] {
             assert_eq!(kind(Path::new(folder), MOUNTS), Some(expected.as_bytes()), "{folder}");
         }
+        let backup = find_mount(Path::new("/mnt/backup/x"), MOUNTS).unwrap();
+        assert_eq!([backup.root, backup.source], ["/@x", "/dev/sda1"].map(PathBuf::from));
         // Another disk is mounted further down. Where no mount is known, the root counts as mounted.
         let further = [PathBuf::from("/srv/part/inner")];
         assert_eq!(missing(Path::new("/srv/part/inner/x"), &wanted, &further), None);

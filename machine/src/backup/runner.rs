@@ -182,6 +182,7 @@ impl Runner {
                     bytes: manifest.bytes,
                     written_bytes,
                     lost_files: manifest.lost_files,
+                    complete_ms: 0,
                     problem: one_line(&warnings.join("; ")),
                 })
             }
@@ -207,7 +208,7 @@ impl Runner {
         let (done_bytes, total_bytes) = running.map(Meter::progress).unwrap_or_default();
         let progress =
             BackupProgress { id: listed.id.clone(), is_running: running.is_some(), done_bytes, total_bytes };
-        self.link.progress.send_modify(|all| drop(all.insert(listed.id.clone(), progress)));
+        self.link.progress.send_modify(|all| drop(all.insert(listed.id.clone(), Some(progress))));
     }
 }
 

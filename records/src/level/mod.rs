@@ -95,6 +95,9 @@ pub const SAVES: u32 = 4;
 /// The first level at which the link to a file sleeps when the file leaves its name.
 pub const SLEEPING_LINKS: u32 = 4;
 
+/// The first level at which backups are numbered, and carry the policy of their job.
+pub const NUMBERED_BACKUPS: u32 = 4;
+
 /// What is new in a level, and the rules that are valid in it.
 #[derive(Debug)]
 pub struct Level {
@@ -340,6 +343,7 @@ pub const LEVELS: &[Level] = &[
             // Rollback.
             ("Operation", &[60]),
             // Backups.
+            ("BackupRun", &[8]),
         ],
         outcomes: &[],
         rows: b"",

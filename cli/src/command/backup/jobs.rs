@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use gossamer_client::Client;
-use gossamer_proto::backup::JobStatus;
+use gossamer_proto::backup::{Attendance, JobStatus};
 use gossamer_proto::v1::{BackupJob, BackupRun, Backups, Description, backup_change::Kind};
 use gossamer_world::World;
 use serde::Serialize;
@@ -28,6 +28,7 @@ pub(in crate::command) struct JobRow {
     every_ms: Option<u64>,
     last_success_ms: Option<u64>,
     age_ms: Option<u64>,
+    good: bool,
     overdue: bool,
     running: bool,
     problem: Option<String>,
@@ -59,8 +60,9 @@ impl JobRow {
             machine: status.job.machine().to_owned(),
             target: None,
             every_ms: status.job.every_ms(),
-            last_success_ms: status.job.succeeded_ms(),
+            last_success_ms: status.good_ms(),
             age_ms: status.age_ms(),
+            good: status.is_good(),
             overdue: status.is_overdue(),
             running: status.is_running(),
             problem: status.problem(),
@@ -78,7 +80,8 @@ pub(super) async fn list(common: &Common, access: &BackupAccess) -> Result<(), F
     let mut lines =
         vec![["NAME", "MACHINE", "TARGET", "EVERY", "LAST GOOD BACKUP"].map(str::to_owned).to_vec()];
     for job in &backups.jobs {
-        let unreported = JobStatus { job, progress: None, now_ms: World::real().clock.unix_ms() };
+        let unreported =
+            JobStatus { job, attendance: Attendance::Silent, now_ms: World::real().clock.unix_ms() };
         let status = JobStatus {
             job,
             ..*reported.iter().find(|status| status.job.id == job.id).unwrap_or(&unreported)
@@ -137,13 +140,16 @@ async fn request(common: &Common, client: &Client, job: &BackupJob) -> Result<Ba
             [None, None] => {}
         }
         let description = describe(client).await?;
-        if let Some(progress) = JobStatus::all(&description)
-            .iter()
-            .filter_map(|status| status.progress)
-            .find(|it| it.id == job.id)
-        {
-            bar.set(progress.done_bytes, progress.total_bytes);
-            heard = Instant::now();
+        let status = JobStatus::all(&description).into_iter().find(|status| status.job.id == job.id);
+        match status.map(|status| (status.attendance, status.problem())) {
+            Some((Attendance::Heard(progress), _)) => {
+                bar.set(progress.done_bytes, progress.total_bytes);
+                heard = Instant::now();
+            }
+            Some((Attendance::Gone, Some(problem))) => {
+                return Err(Failure::new(UNAVAILABLE, format!("backup {name}: {problem}")));
+            }
+            _ => {}
         }
     }
     let why = "is not heard, or has lost the job with its data folder; the backup is made when it is back";

@@ -1,7 +1,7 @@
-//! Warnings about backups that fail or are overdue, and about a restore that nobody has confirmed.
+//! Warnings about backups that cannot be relied on, and about a restore that nobody has confirmed.
 
 use super::{About, Concern};
-use crate::backup::JobStatus;
+use crate::backup::{Fault, JobStatus};
 use crate::v1::{Backups, Description, NodeReport};
 
 pub(super) fn all(description: &Description, best: &NodeReport) -> Vec<Concern> {
@@ -14,13 +14,15 @@ pub(super) fn all(description: &Description, best: &NodeReport) -> Vec<Concern> 
 }
 
 fn of_job(status: &JobStatus<'_>) -> Option<Concern> {
-    let (name, problem) = (&status.job.name, status.problem());
-    let what = match &problem {
-        _ if status.is_overdue() => "is overdue",
-        Some(_) if status.job.failed.is_some() => "has failed",
-        Some(_) => "needs attention",
-        None => return None,
+    let name = &status.job.name;
+    let what = match status.fault()? {
+        Fault::Abandoned => "will not be made again",
+        Fault::Overdue => "is overdue",
+        Fault::Failed => "has failed",
+        Fault::Incomplete => "is incomplete",
+        Fault::Postdated => "is wrongly dated",
+        Fault::Doubtful => "needs attention",
     };
-    let next = problem.unwrap_or_else(|| format!("`gossamer backup run {name}` shows its progress"));
+    let next = status.problem().unwrap_or_else(|| format!("`gossamer backup run {name}` shows its progress"));
     Some(Concern::warning(About::Backup, format!("backup {name} {what}"), next))
 }
