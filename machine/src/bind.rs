@@ -7,7 +7,7 @@ use gossamer_proto::trust::Trust;
 use gossamer_queue_server::Cluster;
 use gossamer_world::World;
 
-use crate::config::Role;
+use crate::config::{Role, Surroundings};
 use crate::credentials::{self, key};
 use crate::minio::Setup;
 use crate::servers::client_config;
@@ -71,7 +71,9 @@ async fn up(world: &World, config: Config) -> Result<Machine, Error> {
         queue.config.grace = Duration::ZERO;
     }
     if !is_member {
-        folders::note_token(dir, &kept.token);
+        if config.surroundings == Surroundings::Lan {
+            folders::note_token(dir, &kept.token);
+        }
         if kept.founder {
             let name = kept.token.name().to_owned();
             queue.config.cluster = Cluster::Found { name, id: Some(*kept.token.cluster()) };

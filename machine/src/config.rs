@@ -36,6 +36,8 @@ pub struct Config {
     pub queues: GivenQueues,
     /// Where the servers listen.
     pub ports: Ports,
+    /// Whether there may be other machines.
+    pub surroundings: Surroundings,
     /// The host at which others reach this machine; detected by default.
     pub advertise: Option<String>,
     /// For third-party clients, which cannot use gossamer's keys.
@@ -73,6 +75,16 @@ pub enum Role {
         /// How many nodes it has.
         nodes: u16,
     },
+}
+
+/// What a machine has to expect around it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Surroundings {
+    /// A LAN, which may have other machines of this or another cluster.
+    #[default]
+    Lan,
+    /// Nothing, for tests: the LAN is not searched, no former cluster is awaited, and the data folder is noted nowhere.
+    Isolated,
 }
 
 /// The token that the user gave.

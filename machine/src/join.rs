@@ -9,7 +9,7 @@ use gossamer_world::World;
 use gossamer_world::random::Kernel;
 
 use crate::backup::restore;
-use crate::config::{DEFAULT_CLUSTER_NAME, GivenToken};
+use crate::config::{DEFAULT_CLUSTER_NAME, GivenToken, Surroundings};
 use crate::credentials::{self, FolderToken};
 use crate::folders::{self, FolderState};
 use crate::place::QUEUE_SERVER_DIR;
@@ -100,7 +100,8 @@ async fn new_token(config: &Config, found: FolderState) -> Result<Token, Foundin
     let name = config.cluster_name.as_deref();
     let token = Token::draw(name.unwrap_or(DEFAULT_CLUSTER_NAME), &Kernel)?;
     // In MinIO mode, other clusters on the network belong to other applications.
-    if config.minio.is_none() || !config.queues.addresses.is_empty() {
+    let may_be_mistaken = config.minio.is_none() || !config.queues.addresses.is_empty();
+    if may_be_mistaken && config.surroundings == Surroundings::Lan {
         wrong_cluster::may_found(&config.queues, name).await?;
     }
     Ok(token)

@@ -15,7 +15,7 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use crate::backup::runner::Runner;
-use crate::config::Role;
+use crate::config::{Role, Surroundings};
 use crate::credentials::members;
 use crate::exposure::Context;
 use crate::servers::{client_config, s3};
@@ -64,6 +64,7 @@ impl Machine {
         let listens = Some(self.node()?.grpc.ip()).filter(|ip| !ip.is_unspecified());
         let (config, node) = (&self.config, &mut self.nodes.first_mut()?.config);
         let has_token = self.trust.token().is_some();
+        let is_on_lan = config.surroundings == Surroundings::Lan;
         let options = lan::SearchOptions {
             trust: self.trust.clone(),
             tokens: members::follow(&config.dir, &self.trust, &node.access),
@@ -73,14 +74,16 @@ impl Machine {
             told: if has_token { node.told.subscribe() } else { watch::Sender::default().subscribe() },
             advertise: config.advertise.clone().or_else(|| listens.map(|ip| ip.to_string())),
             floating: context.status.subscribe(),
-            search: announce.is_some() || config.queues.addresses.is_empty(),
+            search: is_on_lan && (announce.is_some() || config.queues.addresses.is_empty()),
             remembered: has_token.then(|| HintFile::of_server(&config.dir)),
         };
         let network = lan::search(options, shutdown).await;
         node.own_queues.clone_from(&self.queues);
         node.queues = network.queues;
         node.advertise = network.host;
-        folders::note_member(node, &config.dir);
+        if is_on_lan {
+            folders::note_member(node, &config.dir);
+        }
         tokio::spawn(notify::follow(node.standing.subscribe()));
         network.counters
     }
@@ -100,7 +103,7 @@ impl Machine {
             told: watch::Sender::default().subscribe(),
             advertise: None,
             floating: watch::Sender::default().subscribe(),
-            search: true,
+            search: self.config.surroundings == Surroundings::Lan,
             remembered: None,
         };
         lan::search(options, shutdown).await.counters

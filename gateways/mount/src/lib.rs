@@ -31,4 +31,6 @@ mod upkeep;
 pub use config::{Access, Config, Owner};
 pub use error::Error;
 pub use kernel::point::MountPoint;
+#[doc(hidden)]
+pub use kernel::stand_in;
 pub use run::{Ending, Mount};

@@ -26,6 +26,7 @@ use gossamer_world::World;
 use tokio::time::timeout;
 
 use super::fill::Filling;
+use crate::config::Surroundings;
 use crate::credentials::{self, FolderToken};
 use crate::{Error, Events, folders, owner_only};
 
@@ -43,6 +44,8 @@ pub struct Restore {
     pub disks: Vec<PathBuf>,
     /// Addresses at which the cluster might still answer, besides those on the LAN.
     pub queues: Vec<String>,
+    /// Whether the cluster is searched for on the LAN.
+    pub surroundings: Surroundings,
     /// Disk space to leave free, if not the default of a node.
     pub reserve_bytes: Option<u64>,
     /// The backup.
@@ -62,7 +65,7 @@ pub struct Restored {
 impl Restore {
     /// Restores all that is whole. After an error, another call resumes.
     pub async fn run(self, repository: Repository) -> Result<Restored, Error> {
-        let (Restore { dir, disks, queues, reserve_bytes, manifest, spread_from }, world) =
+        let (Restore { dir, disks, queues, surroundings, reserve_bytes, manifest, spread_from }, world) =
             (self, World::real());
         check_empty(&dir)?;
         folders::disks::unlisted(&dir, &disks)?;
@@ -76,7 +79,7 @@ impl Restore {
         let refuse = |found: Option<String>| {
             found.map_or(Ok(()), |at| Err(Error::StillAnswers { name: name.clone(), at }))
         };
-        let search = tokio::spawn(find_cluster(manifest.token.clone(), queues))
+        let search = tokio::spawn(find_cluster(manifest.token.clone(), queues, surroundings))
             .map(|found| found.ok().flatten())
             .shared();
         let (early, reader) = tokio::join!(
@@ -161,14 +164,14 @@ fn check_empty(dir: &Path) -> Result<(), Error> {
 }
 
 /// Returns the address of a machine that answers to the token.
-async fn find_cluster(token: Token, queues: Vec<String>) -> Option<String> {
+async fn find_cluster(token: Token, queues: Vec<String>, surroundings: Surroundings) -> Option<String> {
     let channels = &Channels::new(&World::real(), Trust::Cluster(token.clone().into()));
     let probes = queues.into_iter().map(|queue| async move {
         let at = address::reached(&queue).ok()?;
         timeout(SEARCH_TIME, channels.probe(&at)).await.ok()?.ok().map(|()| queue)
     });
     match join_all(probes).await.into_iter().flatten().next() {
-        None => {
+        None if surroundings == Surroundings::Lan => {
             Box::pin(connect::find(&token.into(), Wanted::Fastest, SEARCH_TIME, &Silent)).await.ok()?.pop()
         }
         given => given,

@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use gossamer_proto::listener::Bound;
 use gossamer_proto::standing::Standing;
@@ -11,7 +12,7 @@ use gossamer_web::Page;
 use gossamer_world::World;
 use tokio_util::sync::CancellationToken;
 
-use crate::config::{DEFAULT_CLUSTER_NAME, Role};
+use crate::config::{DEFAULT_CLUSTER_NAME, Role, Surroundings};
 use crate::exposure::Context;
 use crate::place::{self, QUEUE_PORT, QUEUE_SERVER_DIR};
 use crate::{Addresses, Config, Error};
@@ -97,6 +98,9 @@ fn config(world: &World, machine: &Config, trust: &Trust) -> queue_server::Confi
     let name = machine.cluster_name.as_deref().unwrap_or(DEFAULT_CLUSTER_NAME);
     let mut config = queue_server::Config::new(world.clone(), dir, name);
     config.insecure = trust.is_insecure();
+    if machine.surroundings == Surroundings::Isolated {
+        config.leaderless = Duration::ZERO;
+    }
     if let Some(token) = trust.token() {
         // Only the machine that has generated a token founds its cluster.
         config.cluster = Cluster::Join { name: token.name().to_owned(), id: *token.cluster() };

@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use gossamer_machine::backup::restore::Restore;
+use gossamer_machine::config::Surroundings;
 use gossamer_machine::{Error, owner_only};
 use gossamer_proto::typed::for_shell;
 use serde::Serialize;
@@ -41,6 +42,7 @@ pub(super) async fn run(common: &Common, args: BackupRestore) -> Result<(), Fail
         dir: dir.clone(),
         disks,
         queues: common.queue.clone(),
+        surroundings: Surroundings::Lan,
         reserve_bytes,
         spread_from: args.spread.then(|| opened.location.clone()),
         manifest: manifest.clone(),

@@ -1,10 +1,11 @@
 //! The connection to the kernel: it is attached at a mount [`point`], and [`requests`] answers it in the types of [`convert`]. [`wait`] decides
-//! how long a call waits, and [`pages`] clears the kernel's caches.
+//! how long a call waits, and [`pages`] clears the kernel's caches. In tests, [`stand_in`] takes the kernel's place.
 
 mod convert;
 pub(crate) mod pages;
 pub(crate) mod point;
 mod requests;
+pub mod stand_in;
 mod wait;
 
 use std::io;

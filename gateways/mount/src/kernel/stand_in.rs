@@ -1,0 +1,205 @@
+//! Takes the place of the kernel in tests: turns system calls into the requests that Linux sends for them, without FUSE or privileges.
+//!
+//! # Invariants
+//! - No timer runs. What a mount does later by itself happens only in [`StandIn::pass_time`] and [`StandIn::wait_until_idle`].
+//!
+//! # What it does not guarantee
+//! - It has no caches, checks no modes, and sends one request at a time.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use gossamer_client::mount::Replace;
+use gossamer_client::{Bytes, Client};
+use rustix::fs::FileType;
+use rustix::io::{Errno, Result};
+
+use crate::content::attributes::{Attributes, Update};
+use crate::content::open::{HandleId, Purpose};
+use crate::content::write::Position;
+use crate::locks::LockOwner;
+use crate::names::change::{Name, New};
+use crate::names::path;
+use crate::node::NodeId;
+use crate::state::FileSystem;
+use crate::{Config, Error};
+
+/// The one thread and process that makes all calls.
+const CALLER: u32 = 1;
+const IDLE_POLL_INTERVAL: Duration = Duration::from_millis(1);
+
+/// A shared mount without a mount point. Paths are relative to its folder.
+pub struct StandIn {
+    fs: Arc<FileSystem>,
+}
+
+/// An open file.
+pub struct Descriptor {
+    node: NodeId,
+    handle: HandleId,
+}
+
+/// A name in a listing.
+pub struct Listed {
+    /// The last part of its path.
+    pub part: String,
+    /// `None` for a folder.
+    pub size: Option<u64>,
+}
+
+impl StandIn {
+    /// Begins a mount session.
+    pub async fn start(client: &Client, config: Config) -> std::result::Result<StandIn, Error> {
+        let volume = config.open(client).await?;
+        let session = volume.begin(&config.machine, "/").await?;
+        Ok(StandIn { fs: Arc::new(FileSystem::new(config, "/".to_owned(), volume, Some(session))) })
+    }
+
+    /// `open` with `O_WRONLY | O_CREAT`.
+    pub async fn open(&self, path: &str) -> Result<Descriptor> {
+        match self.open_existing(path, Purpose::Write).await {
+            Err(Errno::NOENT) => self.create(path).await,
+            opened => opened,
+        }
+    }
+
+    /// `open` with `O_WRONLY | O_CREAT | O_TRUNC`. The kernel truncates by a request of its own.
+    pub async fn open_truncated(&self, path: &str) -> Result<Descriptor> {
+        match self.open_existing(path, Purpose::Write).await {
+            Err(Errno::NOENT) => self.create(path).await,
+            Err(errno) => Err(errno),
+            Ok(file) => self.truncate(&file, 0).await.map(|()| file),
+        }
+    }
+
+    /// `pwrite`.
+    pub async fn write(&self, file: &Descriptor, offset: u64, data: Bytes) -> Result<()> {
+        if data.is_empty() { Ok(()) } else { self.fs.write(file.handle, Position::At(offset), data).await }
+    }
+
+    /// `ftruncate`.
+    pub async fn truncate(&self, file: &Descriptor, size: u64) -> Result<()> {
+        self.fs.update(file.node, Update { size: Some(size), ..Update::default() }).await.map(drop)
+    }
+
+    /// `fsync`.
+    pub async fn sync(&self, file: &Descriptor) -> Result<()> {
+        self.fs.sync(file.handle).await
+    }
+
+    /// `close` of a descriptor that has a duplicate, so that the file stays open.
+    pub async fn close_duplicate(&self, file: &Descriptor) -> Result<()> {
+        self.fs.close(file.handle, LockOwner::Fcntl(CALLER.into())).await
+    }
+
+    /// `close` of the last descriptor.
+    pub async fn close(&self, file: Descriptor) -> Result<()> {
+        let flushed = self.close_duplicate(&file).await;
+        self.fs.release(file.handle).and(flushed)
+    }
+
+    /// `open`, `fstat`, `read` and `close`.
+    pub async fn read(&self, path: &str) -> Result<Bytes> {
+        let file = self.open_existing(path, Purpose::Read).await?;
+        let size = self.fs.stat(file.node).await?.size;
+        let content = self.fs.read(file.node, file.handle, 0..size).await;
+        self.close(file).await.and(content)
+    }
+
+    /// `opendir`, `readdir` and `closedir`.
+    pub async fn list(&self, folder: &str) -> Result<Vec<Listed>> {
+        let node = self.find_node(folder).await?;
+        let handle = self.fs.open_folder(node).await?;
+        let listing = self.fs.listing(node, handle, 0).await?;
+        self.fs.state().listings.remove(&handle);
+        let children = listing.iter().filter(|child| !child.is_dot()).map(|child| Listed {
+            part: child.part.clone(),
+            size: (!child.entry.is_folder()).then_some(child.entry.size),
+        });
+        Ok(children.collect())
+    }
+
+    /// `mkdir`.
+    pub async fn make_folder(&self, path: &str) -> Result<()> {
+        let name = self.find_name(path).await?;
+        match self.look_up(&name).await {
+            Ok(_) => Err(Errno::EXIST),
+            Err(Errno::NOENT) => self.fs.make(name, self.describe_new(FileType::Directory)).await.map(drop),
+            Err(errno) => Err(errno),
+        }
+    }
+
+    /// `unlink` or `rmdir`.
+    pub async fn remove(&self, path: &str) -> Result<()> {
+        let name = self.find_name(path).await?;
+        let found = self.look_up(&name).await?;
+        self.fs.remove(name, FileType::from_raw_mode(found.mode)).await
+    }
+
+    /// `rename`.
+    pub async fn rename(&self, from: &str, to: &str) -> Result<()> {
+        let from = self.find_name(from).await?;
+        let to = self.find_name(to).await?;
+        self.look_up(&from).await?;
+        match self.look_up(&to).await {
+            Ok(_) | Err(Errno::NOENT) => self.fs.rename(from, to, Replace::Allowed).await,
+            Err(errno) => Err(errno),
+        }
+    }
+
+    /// Does what the timers of a mount would do after a long pause: stores all drafts, and merges the patches of closed files.
+    pub async fn pass_time(&self) {
+        self.fs.start_commits(Duration::ZERO);
+        self.wait_until_idle().await;
+        self.fs.merge_patches(Duration::ZERO).await;
+    }
+
+    /// Waits for the work that no call has waited for. The caller sets the deadline.
+    pub async fn wait_until_idle(&self) {
+        // Each detached task holds the file system.
+        while Arc::strong_count(&self.fs) > 1 {
+            tokio::time::sleep(IDLE_POLL_INTERVAL).await;
+        }
+    }
+
+    async fn create(&self, path: &str) -> Result<Descriptor> {
+        let name = self.find_name(path).await?;
+        let new = self.describe_new(FileType::RegularFile);
+        let (made, handle) = self.fs.create(name, new, Purpose::Write).await?;
+        Ok(Descriptor { node: made.id, handle })
+    }
+
+    /// After `ESTALE` the kernel looks the path up again, once.
+    async fn open_existing(&self, path: &str, purpose: Purpose) -> Result<Descriptor> {
+        let attempt = async || {
+            let node = self.find_node(path).await?;
+            Ok(Descriptor { node, handle: self.fs.open(node, purpose, CALLER).await? })
+        };
+        match attempt().await {
+            Err(Errno::STALE) => attempt().await,
+            opened => opened,
+        }
+    }
+
+    async fn find_node(&self, path: &str) -> Result<NodeId> {
+        let mut node = NodeId::ROOT;
+        for part in path.split('/').filter(|part| !part.is_empty()) {
+            node = self.fs.lookup(node, part, CALLER).await?.id;
+        }
+        Ok(node)
+    }
+
+    async fn find_name(&self, path: &str) -> Result<Name> {
+        let (parent, part) = path::split(path::of(path));
+        Ok(Name { parent: self.find_node(parent).await?, part: part.to_owned() })
+    }
+
+    async fn look_up(&self, name: &Name) -> Result<Attributes> {
+        self.fs.lookup(name.parent, &name.part, CALLER).await
+    }
+
+    fn describe_new(&self, kind: FileType) -> New {
+        let permissions = if kind.is_dir() { 0o755 } else { 0o644 };
+        New { kind, permissions, owner: self.fs.config.owner, content: Bytes::new() }
+    }
+}
