@@ -4,6 +4,7 @@ use gossamer_proto::date;
 use serde::Serialize;
 
 use crate::folders::is_bucket;
+use crate::saves::{Report, Stage};
 use crate::{Change, Info, Modified, What};
 
 pub use date::read_rfc3339 as read_time;
@@ -74,6 +75,8 @@ pub struct Event<'a> {
     pub change: &'static str,
     #[serde(flatten)]
     what: Option<Subject<'a>>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    unfinished: bool,
 }
 
 #[derive(Serialize)]
@@ -98,22 +101,33 @@ impl<'a> Event<'a> {
                 ("removed", Subject::Removed { name: NameKind::of(name), version: *version })
             }
         };
-        Event { index: Some(change.index), change: kind, what: Some(what) }
+        Event { index: Some(change.index), change: kind, what: Some(what), unfinished: false }
+    }
+
+    /// As [`Event::changed`], or `saved`.
+    #[doc(hidden)]
+    pub fn reported(report: &'a Report) -> Self {
+        let event = Event::changed(&report.change);
+        match (&report.change.what, report.stage) {
+            (What::Removed { .. }, _) | (_, Stage::Stored) => event,
+            (_, Stage::Unfinished) => Event { unfinished: true, ..event },
+            (_, Stage::Saved) => Event { change: "saved", ..event },
+        }
     }
 
     /// Announces a complete listing. The reader has to forget the files that it knows.
     pub fn listing() -> Self {
-        Event { index: None, change: "listing", what: None }
+        Event { index: None, change: "listing", what: None, unfinished: false }
     }
 
     /// A file or folder in a complete listing. It has no index: a reader that is interrupted during the listing has to start over.
     pub fn listed(info: &'a Info) -> Self {
-        Event { index: None, change: "listed", what: Some(Subject::of(info)) }
+        Event { index: None, change: "listed", what: Some(Subject::of(info)), unfinished: false }
     }
 
     /// Says that nothing else has changed before this log entry.
     pub fn none(index: u64) -> Self {
-        Event { index: Some(index), change: "none", what: None }
+        Event { index: Some(index), change: "none", what: None, unfinished: false }
     }
 }
 

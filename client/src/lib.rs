@@ -26,7 +26,7 @@
 //! - [`history`]: undo, snapshots, and files as they were
 //! - [`mount`]: what a file system needs: partial writes, POSIX metadata, sessions and leases
 //! - [`Watch`]: follows the changes of files; [`json`]: files and changes in JSON; `subscriptions`: hooks and mirrors, which pass
-//!   changes on
+//!   changes on; `saves`: which changes they report
 //! - [`source`], [`sink`]: where content comes from and goes to; [`progress`]: how far an operation is
 //! - `ask`, `retry`, `queue_servers`, `operation`: send a task through a queue server, repeat it if necessary, and have it done once
 //! - `next_request`: lets concurrent operations share a request
@@ -90,6 +90,8 @@ pub mod recover;
 mod remove_node;
 mod renew_token;
 mod retry;
+#[doc(hidden)]
+pub mod saves;
 mod send_file;
 mod settings;
 pub mod sink;

@@ -13,6 +13,7 @@ use gossamer_proto::webhook;
 
 use crate::Client;
 use crate::retry::AskError;
+use crate::saves::Interest;
 
 /// A hook or mirror, and its progress.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,6 +35,8 @@ pub struct Subscription {
     pub lag: Duration,
     /// Why it is stuck; empty if it is not.
     pub problem: String,
+    /// It is a hook that gets only finished saves and removals of files.
+    pub only_saves: bool,
 }
 
 /// The target to which changes are passed on.
@@ -57,9 +60,24 @@ impl Client {
     /// Adds a hook: the cluster posts each change of a name with this prefix to a URL. With `list`, it posts all existing files first.
     /// Returns the number of the hook, and the secret with which posts are signed. The cluster never shows it again.
     pub async fn add_hook(&self, prefix: &str, url: &str, list: bool) -> Result<(u64, String), AskError> {
+        self.add_hook_for(Interest::Changes, prefix, url, list).await
+    }
+
+    /// As [`Client::add_hook`], for some of the changes.
+    #[doc(hidden)]
+    pub async fn add_hook_for(
+        &self,
+        interest: Interest,
+        prefix: &str,
+        url: &str,
+        list: bool,
+    ) -> Result<(u64, String), AskError> {
+        // An older leader would skip the field.
+        interest.check(self).await?;
+        let only_saves = interest == Interest::Saves;
         let mut secret = [0; SECRET_BYTES];
         self.0.world.random.fill(&mut secret);
-        let hook = Hook { url: url.to_owned(), secret: Bytes::copy_from_slice(&secret), only_saves: false };
+        let hook = Hook { url: url.to_owned(), secret: Bytes::copy_from_slice(&secret), only_saves };
         let number = self.subscribe(prefix, v1::subscription::Target::Hook(hook), list).await?;
         Ok((number, webhook::secret_text(&secret)))
     }
@@ -121,6 +139,7 @@ impl Subscription {
     fn of_wire(state: SubscriptionState) -> Option<Self> {
         let SubscriptionState { subscription, progress, by, lag_ms, problem } = state;
         let (v1::Subscription { prefix, target, .. }, progress) = (subscription?, progress?);
+        let only_saves = matches!(&target, Some(v1::subscription::Target::Hook(hook)) if hook.only_saves);
         let target = match target? {
             v1::subscription::Target::Hook(hook) => Target::Hook { url: hook.url },
             v1::subscription::Target::Mirror(Mirror { cluster, prefix, .. }) => {
@@ -136,6 +155,7 @@ impl Subscription {
             is_listing: progress.listed.is_some(),
             lag: Duration::from_millis(lag_ms),
             problem,
+            only_saves,
         })
     }
 }

@@ -16,6 +16,7 @@ use crate::ask::NodeAnswer;
 use crate::kind::Kind;
 use crate::queue_servers::QueueServers;
 use crate::retry::AskError;
+use crate::saves::{Interest, Reports};
 use crate::{Client, Info, ListError, Listing};
 
 /// How many nodes may answer that they lack the changes before the client gives up. A node keeps only as many changes as fit into its
@@ -186,20 +187,27 @@ impl Watch {
     /// Waits for the next changes. If there are none, it still returns every few seconds, to say how far the log has been followed. A watch
     /// without a starting point first returns where it begins. Nothing is lost if the call is cancelled.
     pub async fn next(&mut self) -> Result<Changed, WatchError> {
+        let Reports { reports, next } = self.next_reports(Interest::Changes).await?;
+        Ok(Changed { changes: reports.into_iter().map(|report| report.change).collect(), next })
+    }
+
+    /// As [`Watch::next`], with what is known about saves.
+    #[doc(hidden)]
+    pub async fn next_reports(&mut self, interest: Interest) -> Result<Reports, WatchError> {
         loop {
             if let Some(first) = self.first.take() {
-                return self.take_message(first);
+                return self.take_message(first, interest);
             }
             let Some((stream, node)) = &mut self.stream else {
                 let is_new = self.next.is_none();
                 self.open().await?;
                 if is_new {
-                    return Ok(Changed { changes: Vec::new(), next: self.next.unwrap_or_default() });
+                    return Ok(Reports { reports: Vec::new(), next: self.next.unwrap_or_default() });
                 }
                 continue;
             };
             match stream.next().await {
-                Ok(message) => return self.take_message(message),
+                Ok(message) => return self.take_message(message, interest),
                 Err(error) => {
                     tracing::debug!(node = *node, %error, "the changes are followed at another node");
                     self.failed.push(*node);
@@ -209,20 +217,19 @@ impl Watch {
         }
     }
 
-    fn take_message(&mut self, message: v1::Changes) -> Result<Changed, WatchError> {
+    fn take_message(&mut self, message: v1::Changes, interest: Interest) -> Result<Reports, WatchError> {
         self.failed.clear();
         let next = self.next.unwrap_or_default().max(message.upto + 1);
         self.next = Some(next);
-        let changes: Option<Vec<Change>> = message.changes.into_iter().map(Change::of_wire).collect();
         let nonsense = || {
             let doing = format!("watch {:?}", self.prefix);
             AskError::Nonsense { doing, what: "an unknown kind of change" }
         };
-        let mut changes = changes.ok_or_else(nonsense)?;
+        let mut reports = interest.select(message).ok_or_else(nonsense)?;
         if !self.listed.is_empty() {
-            changes.retain(|change| !self.was_listed(change));
+            reports.retain(|report| !self.was_listed(&report.change));
         }
-        Ok(Changed { changes, next })
+        Ok(Reports { reports, next })
     }
 
     /// Whether the listing has shown this change, or a later one of the same name.

@@ -9,7 +9,8 @@ use gossamer_broker::account::{Account, Refusal};
 use gossamer_broker::cluster::{Caller, Cluster};
 use gossamer_broker::relays::RelayKey;
 use gossamer_client::json::Event;
-use gossamer_client::{Change, Client, PutOptions};
+use gossamer_client::saves::Interest;
+use gossamer_client::{Client, PutOptions};
 use gossamer_proto::limits::RPC;
 use gossamer_proto::rights::{GUESTS, MEMBER, Rights, TOPICS};
 use gossamer_proto::setting::{OPEN_TOPICS, TextSetting};
@@ -212,10 +213,10 @@ impl Cluster for Topics {
 
     fn changes(&self, after: u64) -> Option<(Vec<(String, Bytes)>, u64)> {
         let piece = self.changes.read(after)?;
-        let changes = v1::Changes::decode(piece.changes).ok()?.changes;
-        let told = changes.into_iter().filter_map(Change::of_wire).filter_map(|change| {
-            let json = serde_json::to_vec(&Event::changed(&change)).ok()?;
-            Some((change.name().to_owned(), Bytes::from(json)))
+        let reports = Interest::Changes.select(v1::Changes::decode(piece.changes).ok()?)?;
+        let told = reports.iter().filter_map(|report| {
+            let json = serde_json::to_vec(&Event::reported(report)).ok()?;
+            Some((report.change.name().to_owned(), Bytes::from(json)))
         });
         Some((told.collect(), piece.last))
     }

@@ -239,4 +239,7 @@ pub(crate) struct Watch {
     /// Begin with all files that are there, unless the changes since INDEX are known
     #[arg(long)]
     pub(crate) list: bool,
+    /// Only files that are saved or removed, not the steps in which a mount stores them
+    #[arg(long)]
+    pub(crate) saves: bool,
 }

@@ -22,6 +22,9 @@ pub(crate) enum HookAction {
         /// Begin with all files that are there
         #[arg(long)]
         list: bool,
+        /// Only files that are saved or removed, not the steps in which a mount stores them
+        #[arg(long)]
+        saves: bool,
     },
     /// List hooks, and how far each is
     #[command(after_help = "Example:\n  gossamer hook ls")]

@@ -1,5 +1,6 @@
 //! `gossamer hook`: posts changes of files to URLs.
 
+use gossamer_client::saves::Interest;
 use gossamer_proto::typed;
 use serde::Serialize;
 
@@ -17,18 +18,21 @@ struct NewHook {
 
 pub(super) async fn run(common: &Common, action: HookAction) -> Result<(), Failure> {
     match action {
-        HookAction::Add { prefix, url, list } => add(common, &prefix, &url, list).await,
+        HookAction::Add { prefix, url, list, saves } => {
+            let interest = if saves { Interest::Saves } else { Interest::Changes };
+            add(common, &prefix, &url, list, interest).await
+        }
         HookAction::Ls => subscriptions::print(common, true).await,
         HookAction::Rm { numbers } => subscriptions::end(common, true, &numbers).await,
     }
 }
 
-async fn add(common: &Common, given: &str, url: &str, list: bool) -> Result<(), Failure> {
+async fn add(common: &Common, given: &str, url: &str, list: bool, interest: Interest) -> Result<(), Failure> {
     subscriptions::check_given(given)?;
     let prefix = prefix::complete(Some(given).filter(|given| *given != "/"))?;
     let client = own_client(common).await?;
     let prefix = client.enter_folder(prefix).await?;
-    let added = client.add_hook(&prefix, typed::bare(url), list).await;
+    let added = client.add_hook_for(interest, &prefix, typed::bare(url), list).await;
     let (id, secret) = added.map_err(|error| Failure::client(error.kind(), &error))?;
     if common.json {
         return show::json(&NewHook { id, secret });

@@ -29,6 +29,8 @@ struct Row<'a> {
     listing: bool,
     lag_ms: u64,
     problem: Option<&'a str>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    saves: bool,
 }
 
 /// Refuses an empty argument, as an unset variable gives. It must not stand for all files, because a mirror deletes the files that only the
@@ -48,7 +50,8 @@ pub(super) async fn print(common: &Common, hooks: bool) -> Result<(), Failure> {
         return all.iter().map(Row::of).try_for_each(|row| show::json(&row));
     }
     let line = |one: &Subscription| {
-        vec![one.number.to_string(), shown(&one.prefix).to_owned(), target(&one.target), state(one)]
+        let saves = if one.only_saves { " (saves)" } else { "" };
+        vec![one.number.to_string(), shown(&one.prefix).to_owned() + saves, target(&one.target), state(one)]
     };
     let lines: Vec<Vec<String>> = all.iter().map(line).collect();
     table::lines(&lines, &[]).iter().try_for_each(|line| show::line(line))
@@ -94,6 +97,7 @@ impl<'a> Row<'a> {
             listing: one.is_listing,
             lag_ms: one.lag.as_millis() as u64,
             problem: Some(one.problem.as_str()).filter(|problem| !problem.is_empty()),
+            saves: one.only_saves,
         }
     }
 }

@@ -7,7 +7,8 @@ use std::io;
 use std::time::Duration;
 
 use gossamer_client::json::Event;
-use gossamer_client::{Changed, Watch, WatchError};
+use gossamer_client::saves::{Interest, Reports};
+use gossamer_client::{Watch, WatchError};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use tokio::time::Instant;
 
@@ -25,14 +26,16 @@ pub(super) async fn run(common: &Common, typed: args::Watch) -> Result<(), Failu
     let prefix = prefix::complete(typed.prefix.as_deref())?;
     let client = client(common).await?;
     let prefix = client.enter_folder(prefix).await?;
+    let interest = if typed.saves { Interest::Saves } else { Interest::Changes };
+    interest.check(&client).await?;
     let mut watch = Watch::new(&client, &prefix, typed.from).map_err(failed)?;
     let mut lines =
         Lines { out: Output::new(), json: common.json, index: typed.from, printed_at: Instant::now() };
     if typed.list && typed.from.is_none() {
-        everything(&mut watch, &mut lines).await?;
+        everything(&mut watch, interest, &mut lines).await?;
     }
     loop {
-        match watch.next().await {
+        match watch.next_reports(interest).await {
             Ok(changed) => {
                 if lines.index.is_none() && !common.quiet {
                     let what = if prefix.is_empty() { "everything" } else { &prefix };
@@ -40,18 +43,22 @@ pub(super) async fn run(common: &Common, typed: args::Watch) -> Result<(), Failu
                 }
                 lines.changed(&changed)?;
             }
-            Err(WatchError::Compacted { .. }) if typed.list => everything(&mut watch, &mut lines).await?,
+            Err(WatchError::Compacted { .. }) if typed.list => {
+                everything(&mut watch, interest, &mut lines).await?
+            }
             Err(error) => return Err(failed(error)),
         }
     }
 }
 
 /// Prints all existing names. These lines have no index, so a reader that is killed during the listing starts over.
-async fn everything(watch: &mut Watch, lines: &mut Lines) -> Result<(), Failure> {
+async fn everything(watch: &mut Watch, interest: Interest, lines: &mut Lines) -> Result<(), Failure> {
     watch.list().await.map_err(failed)?;
     lines.begin()?;
     while let Some(info) = watch.listed().await.map_err(failed)? {
-        lines.line(&Event::listed(&info), &info.name)?;
+        if interest.includes(&info.name) {
+            lines.line(&Event::listed(&info), &info.name)?;
+        }
     }
     lines.index = None;
     Ok(())
@@ -77,12 +84,12 @@ struct Lines {
 }
 
 impl Lines {
-    fn changed(&mut self, changed: &Changed) -> Result<(), Failure> {
-        for change in &changed.changes {
-            self.line(&Event::changed(change), change.name())?;
+    fn changed(&mut self, changed: &Reports) -> Result<(), Failure> {
+        for report in &changed.reports {
+            self.line(&Event::reported(report), report.change.name())?;
         }
-        if let Some(last) = changed.changes.last() {
-            (self.index, self.printed_at) = (Some(last.index), Instant::now());
+        if let Some(last) = changed.reports.last() {
+            (self.index, self.printed_at) = (Some(last.change.index), Instant::now());
         }
         let is_due = self.printed_at.elapsed() >= INDEX_INTERVAL && self.index < Some(changed.next);
         if self.index.is_none() || is_due {

@@ -115,7 +115,7 @@ impl Client {
     }
 }
 
-fn lacks_level(needed: u32) -> Failure {
+pub(crate) fn lacks_level(needed: u32) -> Failure {
     let program = level::program(needed);
     let why = format!("this needs level {needed}, and so {program} on every machine; see `gossamer status`");
     Failure::new(Code::Refused, why)

@@ -5,7 +5,7 @@ use gossamer_proto::v1::{self, Queue, mount_change, outcome, task};
 use gossamer_world::network::BoxFuture;
 
 use super::write::Writer;
-use super::{MountError, SessionId, Volume};
+use super::{Marks, MountError, SessionId, Volume};
 use crate::Client;
 use crate::retry::RetryBudget;
 
@@ -46,7 +46,7 @@ impl Client {
     pub async fn merge_patches(&self, name: &str) -> Result<(), MountError> {
         let volume = Volume::new(self, "", MERGE_CACHE_BYTES);
         let file = volume.record(name).await?.ok_or(MountError::NotFound)?;
-        Writer { volume: &volume, session: None }.merge(&file).await.map(drop)
+        Writer { volume: &volume, session: None, marks: Marks::default() }.merge(&file).await.map(drop)
     }
 
     pub(super) fn mount_budget(&self) -> RetryBudget<'_> {

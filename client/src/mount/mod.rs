@@ -6,7 +6,7 @@
 //! - [`Volume`]: looks up and lists names; [`File`]: one version; `read`: its content, through the `cache` of chunks
 //! - [`Session`]: changes `names`, and has [`Lease`]s, which `renewal`s keep; `locks`: asks about those of other mounts
 //! - [`Edit`]: a change of a file, which `write` sends whole or as patches, or for which it will `revise` some chunks; [`Staged`]: chunks
-//!   that are sent ahead; `tree`: keeps the BLAKE3 of the whole true
+//!   that are sent ahead; `tree`: keeps the BLAKE3 of the whole true; `marks`: where a save ends
 //! - `cluster`: what other programs ask about mounts; `rollback`: the session in which a folder is rolled back
 //!
 //! # Invariants
@@ -23,6 +23,7 @@ mod edit;
 mod error;
 mod file;
 mod locks;
+mod marks;
 mod names;
 mod read;
 mod renewal;
@@ -39,6 +40,8 @@ pub use error::MountError;
 pub(crate) use file::is_symlink;
 pub use file::{Entry, File, Inode, Metadata, Xattrs};
 pub use gossamer_proto::mount::XATTR_BYTES;
+#[doc(hidden)]
+pub use marks::{Marking, Marks};
 pub use names::Replace;
 #[doc(hidden)]
 pub use rollback::RollbackLease;

@@ -13,7 +13,7 @@ use tokio::sync::watch;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::renewal::{Renewal, Standing};
-use super::{Inode, MountError, Volume, lock, locks};
+use super::{Inode, Marks, MountError, Volume, lock, locks};
 
 /// Identifies a mount session. People see 16 hexadecimal digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,6 +51,7 @@ pub enum Lease {
 #[derive(Clone)]
 pub struct Session {
     pub(super) volume: Volume,
+    pub(super) marks: Marks,
     id: SessionId,
     renewal: Arc<Renewal>,
     temporary_files: Arc<AtomicU64>,
@@ -78,6 +79,7 @@ impl Volume {
         let renewing = AbortOnDropHandle::new(tokio::spawn(renewal.clone().run(self.client.clone(), id)));
         Ok(Session {
             volume: self.clone(),
+            marks: Marks::default(),
             id,
             renewal,
             temporary_files: Arc::default(),

@@ -8,7 +8,7 @@ use gossamer_proto::v1::{FileRecord, Revision, RevisionKind};
 use gossamer_world::network::BoxFuture;
 
 use super::revise::Edited;
-use super::{Edit, File, MountError, Session, SessionId, Volume};
+use super::{Edit, File, Marks, MountError, Session, SessionId, Volume};
 use crate::folders::is_bucket;
 use crate::put::Put;
 use crate::{Condition, PutOptions};
@@ -51,7 +51,7 @@ impl Session {
     }
 
     pub(super) fn writer(&self) -> Writer<'_> {
-        Writer { volume: &self.volume, session: Some(self.id()) }
+        Writer { volume: &self.volume, session: Some(self.id()), marks: self.marks }
     }
 }
 
@@ -60,6 +60,7 @@ impl Session {
 pub(super) struct Writer<'a> {
     pub(super) volume: &'a Volume,
     pub(super) session: Option<SessionId>,
+    pub(super) marks: Marks,
 }
 
 impl<'a> Writer<'a> {
@@ -71,8 +72,9 @@ impl<'a> Writer<'a> {
         else {
             return self.replace(base, edit, RevisionKind::Rewrite).await;
         };
-        for patch in patches {
-            *base = Box::pin(self.patch(base, &patch)).await?;
+        for (place, patch) in patches.iter().enumerate() {
+            let writer = Writer { marks: self.marks.of_patch(place, patches.len()), ..self };
+            *base = Box::pin(writer.patch(base, patch)).await?;
         }
         Ok(base.clone())
     }
@@ -150,6 +152,8 @@ impl<'a> Writer<'a> {
             posix: Some(edit.metadata.posix()),
             xattrs: edit.encoded_xattrs(),
             if_fingerprint: base.if_fingerprint(),
+            save: self.marks.written.into(),
+            replaced_save: self.marks.replaced.into(),
             ..Default::default()
         };
         Put {

@@ -11,6 +11,7 @@ use rustix::io::Errno;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
+use crate::content::saves::Finisher;
 use crate::kernel::Connection;
 use crate::locks::LEASE_POLL_INTERVAL;
 use crate::names::path;
@@ -113,6 +114,7 @@ impl Mount {
         let stored = stored
             .unwrap_or(Err(Errno::TIMEDOUT))
             .and_then(|()| fs.state().lost_after_close.map_or(Ok(()), Err));
+        let _ = timeout(END_TIMEOUT, Finisher(&fs).send_due()).await;
         let _ = timeout(MERGE_TIMEOUT, fs.merge_patches(Duration::ZERO)).await;
         drop(_upkeep);
         let session = fs.state().session.take();

@@ -15,6 +15,7 @@ use tokio::time::Instant;
 
 use crate::content::open::{Handle, HandleId, Reopening};
 use crate::content::read::MAX_PREFETCHES;
+use crate::content::saves::Saves;
 use crate::kernel::pages::Pages;
 use crate::locks::{HeldLease, Table};
 use crate::names::cache::Cache;
@@ -84,6 +85,7 @@ pub(crate) struct State {
     pub(crate) lost_at: Option<Instant>,
     /// Files that this mount has patched, and when they were last used.
     pub(crate) patched: HashMap<NodeId, Instant>,
+    pub(crate) saves: Saves,
 
     pub(crate) locks: Table,
     pub(crate) leases: HashMap<NodeId, HeldLease>,
@@ -157,7 +159,11 @@ impl State {
     /// Frees what is no longer needed of a node.
     pub(crate) fn tidy(&mut self, id: NodeId) {
         let Some(node) = self.nodes.get_mut(&id) else { return };
-        if node.handles > 0 || node.draft.is_some() || self.patched.contains_key(&id) {
+        if node.handles > 0 || node.draft.is_some() {
+            return;
+        }
+        self.saves.forget(id);
+        if self.patched.contains_key(&id) {
             return;
         }
         node.file = None;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use tokio::task::JoinSet;
 
+use crate::content::saves::Finisher;
 use crate::names::find::Freshness;
 use crate::state::FileSystem;
 
@@ -22,6 +23,7 @@ pub(crate) fn start(fs: &Arc<FileSystem>) -> JoinSet<()> {
         fs.state().trim();
     }));
     tasks.spawn(repeat(fs.clone(), async |fs| fs.start_commits(MAX_DRAFT_AGE)));
+    tasks.spawn(repeat(fs.clone(), async |fs| Finisher(&fs).start_settled()));
     tasks.spawn(repeat(fs.clone(), async |fs| fs.merge_patches(MERGE_DELAY).await));
     tasks.spawn(repeat(fs.clone(), async |fs| fs.tend_leases().await));
     tasks

@@ -27,6 +27,8 @@ struct Row<'a> {
     by: Option<&'a str>,
     /// `current`, `replaced`, `deleted` or `moved`.
     state: &'static str,
+    /// A mount has stored it in the middle of a save.
+    unfinished: bool,
     ended: Option<String>,
     ended_index: Option<u64>,
     ended_by: Option<&'a str>,
@@ -54,7 +56,7 @@ pub(crate) async fn run(common: &Common, client: &Client, ls: &Ls, prefix: &str)
     }
     let mut found = false;
     for list in lists {
-        found |= print(common, client, ls, list).await?;
+        found |= print(common, client, ls, ListHistory { lists_unfinished: true, ..list }).await?;
     }
     if !found && !common.quiet {
         let what = if ls.deleted { "deleted file" } else { "version" };
@@ -104,6 +106,7 @@ impl Record {
                 EndingKind::Deleted => "deleted",
                 EndingKind::Moved => "moved",
             }),
+            unfinished: entry.is_unfinished,
             ended: ending.map(|ending| size::time(ending.unix_ms)),
             ended_index: ending.map(|ending| ending.index),
             ended_by: ending.and_then(|ending| author(&ending.by)),
@@ -123,6 +126,7 @@ impl Record {
     fn line(&self, ls: &Ls) -> String {
         let (row, Info { name, version, .. }) = (self.row(), &self.info);
         let retainer = [
+            row.unfinished.then(|| "(unfinished)".to_owned()),
             row.retained_by.map(str::to_owned),
             row.snapshot.map(str::to_owned),
             self.until_ms.map(|until_ms| format!("until {}", size::minute(until_ms))),

@@ -1,6 +1,6 @@
 //! Copies the changes of a folder to another cluster.
 
-use gossamer_client::Change;
+use gossamer_client::saves::Report;
 use gossamer_proto::v1::{self, Progress};
 use gossamer_world::network::BoxFuture;
 
@@ -38,11 +38,11 @@ impl Mirror {
 }
 
 impl Destination for Mirror {
-    fn take<'a>(&'a self, changes: &'a [Change]) -> BoxFuture<'a, Result<u64, String>> {
+    fn take<'a>(&'a self, changes: &'a [Report]) -> BoxFuture<'a, Result<u64, String>> {
         Box::pin(async move {
             self.check()?;
-            self.inner.follow(changes.iter().map(|change| change.name().to_owned()).collect()).await?;
-            Ok(changes.last().map_or(0, |last| last.index))
+            self.inner.follow(changes.iter().map(|report| report.change.name().to_owned()).collect()).await?;
+            Ok(changes.last().map_or(0, |last| last.change.index))
         })
     }
 

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use gossamer_client::{Change, Changed, Client, Watch, WatchError};
+use gossamer_client::saves::{Interest, Reports};
+use gossamer_client::{Client, Watch, WatchError};
 use gossamer_proto::limits::RPC;
 use gossamer_proto::v1;
 use gossamer_world::network::BoxFuture;
@@ -50,17 +51,16 @@ impl work::Source for Source {
         }))
     }
 
-    fn after(&self, index: u64) -> BoxFuture<'_, Result<Option<Changed>, String>> {
+    fn after(&self, index: u64) -> BoxFuture<'_, Result<Option<Reports>, String>> {
         Box::pin(async move {
             let (feed, prefix) = (self.lead.changes.clone(), self.subscription.prefix.clone());
             let read = move || feed.read(index).map(|piece| piece.of(&prefix));
             let changed = match self.lead.config.world.blocking.run(read).await {
                 Some(piece) => {
                     let changes = v1::Changes::decode(piece.changes).map_err(|error| error.to_string())?;
-                    let changes: Option<Vec<Change>> =
-                        changes.changes.into_iter().map(Change::of_wire).collect();
-                    let changes = changes.ok_or("the feed has an unknown kind of change")?;
-                    Some(Changed { changes, next: piece.last + 1 })
+                    let reports =
+                        self.interest().select(changes).ok_or("the feed has an unknown kind of change")?;
+                    Some(Reports { reports, next: piece.last + 1 })
                 }
                 None => self.read_remotely(index).await?,
             };
@@ -79,8 +79,15 @@ impl work::Source for Source {
 }
 
 impl Source {
+    fn interest(&self) -> Interest {
+        match &self.subscription.target {
+            Some(v1::subscription::Target::Hook(hook)) => Interest::of_hook(hook),
+            _ => Interest::Changes,
+        }
+    }
+
     /// Asks the cluster for the next changes, as any client does. This node may lack them because it has joined late, or was rebuilt.
-    async fn read_remotely(&self, index: u64) -> Result<Option<Changed>, String> {
+    async fn read_remotely(&self, index: u64) -> Result<Option<Reports>, String> {
         let _slot = self.remote_reads.acquire().await.map_err(|error| error.to_string())?;
         let config = &self.lead.config;
         let like = gossamer_client::Config::new(config.world.clone(), config.queues.borrow().clone());
@@ -89,7 +96,7 @@ impl Source {
         let client = client.map_err(|error| error.to_string())?;
         let watch = Watch::new(&client, &self.subscription.prefix, Some(index + 1));
         let mut watch = watch.map_err(|error| error.to_string())?;
-        match Box::pin(watch.next()).await {
+        match Box::pin(watch.next_reports(self.interest())).await {
             Ok(changed) => Ok(Some(changed)),
             // Waiting is worthwhile: if the changes count as gone, a mirror never carries out the deletions among them.
             Err(WatchError::Compacted { .. })

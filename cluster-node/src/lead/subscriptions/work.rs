@@ -11,7 +11,8 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gossamer_client::{Change, Changed, What};
+use gossamer_client::What;
+use gossamer_client::saves::{Report, Reports};
 use gossamer_proto::v1::Progress;
 use gossamer_world::network::BoxFuture;
 use tokio::sync::Semaphore;
@@ -35,7 +36,7 @@ pub(super) trait Source: Send + Sync {
     fn revoked(&self) -> BoxFuture<'_, String>;
 
     /// The changes after this log entry, as many as are read at once. `None` if no node has all of them any more.
-    fn after(&self, index: u64) -> BoxFuture<'_, Result<Option<Changed>, String>>;
+    fn after(&self, index: u64) -> BoxFuture<'_, Result<Option<Reports>, String>>;
 
     /// The last log entry that is applied here.
     fn applied(&self) -> u64;
@@ -44,7 +45,7 @@ pub(super) trait Source: Send + Sync {
 /// Where changes are passed on to.
 pub(super) trait Destination: Send + Sync {
     /// Takes changes, at least one. Returns the last log entry whose changes it has taken: only whole entries, and at least the first one.
-    fn take<'a>(&'a self, changes: &'a [Change]) -> BoxFuture<'a, Result<u64, String>>;
+    fn take<'a>(&'a self, changes: &'a [Report]) -> BoxFuture<'a, Result<u64, String>>;
 
     /// Takes the next page of the list of all existing files, after the name `at.listed`. Returns the name of the last one, or `None` if
     /// there are no more.
@@ -143,17 +144,17 @@ impl Work {
             let listed = self.target.list(at).await?;
             return Ok((Progress { listed, ..at.clone() }, true));
         }
-        let Some(Changed { mut changes, mut next }) = self.source.after(at.index).await? else {
+        let Some(Reports { reports: mut changes, mut next }) = self.source.after(at.index).await? else {
             // Changes from now on follow after the list.
             let (index, listed) = (self.source.applied(), Some(String::new()));
             return Ok((Progress { index, listed, ..at.clone() }, true));
         };
         if let Some(tried) = *tried {
-            changes.retain(|change| change.index <= tried);
+            changes.retain(|report| report.change.index <= tried);
             next = next.min(tried + 1);
         }
         let mut index = next.saturating_sub(1);
-        if let Some(last) = changes.last().map(|last| last.index) {
+        if let Some(last) = changes.last().map(|last| last.change.index) {
             if let Some(unix_ms) = changes.iter().find_map(time) {
                 self.progress_tracker.waits_since(unix_ms);
             }
@@ -170,8 +171,8 @@ impl Work {
 }
 
 /// When a change was made; `None` for a removal, which has no time.
-fn time(change: &Change) -> Option<u64> {
-    match &change.what {
+fn time(report: &Report) -> Option<u64> {
+    match &report.change.what {
         What::Created(info) | What::Replaced(info) => Some(info.modified_ms),
         What::Removed { .. } => None,
     }
@@ -181,6 +182,9 @@ fn time(change: &Change) -> Option<u64> {
 mod tests {
     use std::collections::VecDeque;
     use std::sync::Mutex;
+
+    use gossamer_client::Change;
+    use gossamer_client::saves::Stage;
 
     use super::*;
 
@@ -211,15 +215,15 @@ mod tests {
             Box::pin(std::future::pending())
         }
 
-        fn after(&self, index: u64) -> BoxFuture<'_, Result<Option<Changed>, String>> {
+        fn after(&self, index: u64) -> BoxFuture<'_, Result<Option<Reports>, String>> {
             let feed = self.0.lock().unwrap();
-            let change = |index: &u64| Change {
-                index: *index,
-                what: What::Removed { name: "files/a".into(), version: 1 },
+            let change = |index: &u64| Report {
+                change: Change { index: *index, what: What::Removed { name: "files/a".into(), version: 1 } },
+                stage: Stage::Stored,
             };
             let is_there = feed.0.front().is_none_or(|first| *first <= index + 1);
             let changes = feed.0.iter().filter(|other| **other > index).map(change).collect();
-            let changed = Changed { changes, next: feed.1 + 1 };
+            let changed = Reports { reports: changes, next: feed.1 + 1 };
             Box::pin(std::future::ready(Ok(is_there.then_some(changed))))
         }
 
@@ -237,8 +241,8 @@ mod tests {
     }
 
     impl Destination for Receiver {
-        fn take<'a>(&'a self, changes: &'a [Change]) -> BoxFuture<'a, Result<u64, String>> {
-            let indexes: Vec<u64> = changes.iter().take(10).map(|change| change.index).collect();
+        fn take<'a>(&'a self, changes: &'a [Report]) -> BoxFuture<'a, Result<u64, String>> {
+            let indexes: Vec<u64> = changes.iter().take(10).map(|report| report.change.index).collect();
             self.attempts.lock().unwrap().push(indexes.clone());
             if Instant::now() < self.back {
                 return Box::pin(std::future::ready(Err("down".to_owned())));
@@ -318,7 +322,7 @@ mod tests {
     struct Silent;
 
     impl Destination for Silent {
-        fn take<'a>(&'a self, _: &'a [Change]) -> BoxFuture<'a, Result<u64, String>> {
+        fn take<'a>(&'a self, _: &'a [Report]) -> BoxFuture<'a, Result<u64, String>> {
             Box::pin(std::future::pending())
         }
 
@@ -342,7 +346,7 @@ mod tests {
             })
         }
 
-        fn after(&self, index: u64) -> BoxFuture<'_, Result<Option<Changed>, String>> {
+        fn after(&self, index: u64) -> BoxFuture<'_, Result<Option<Reports>, String>> {
             self.0.after(index)
         }
 

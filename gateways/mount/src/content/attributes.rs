@@ -8,6 +8,7 @@ use rustix::fs::XattrFlags;
 use rustix::io::{Errno, Result};
 use tokio::time::Instant;
 
+use super::open::HandleId;
 use super::write::check_size;
 use crate::Owner;
 use crate::error::errno;
@@ -32,6 +33,8 @@ pub(crate) struct Attributes {
 #[derive(Default)]
 pub(crate) struct Update {
     pub(crate) size: Option<u64>,
+    /// The open file through which the size is changed, if the kernel tells.
+    pub(crate) handle: Option<HandleId>,
     pub(crate) permissions: Option<u32>,
     pub(crate) uid: Option<u32>,
     pub(crate) gid: Option<u32>,
@@ -129,6 +132,10 @@ impl State {
     fn apply_update(&mut self, id: NodeId, update: Update) -> Result<()> {
         if let Some(xattr) = &update.xattr {
             xattr.check(self.node(id)?)?;
+        }
+        if let Some(handle) = update.size.and_then(|_| update.handle.or_else(|| self.find_newest_writer(id)))
+        {
+            self.saves.note_change(id, handle);
         }
         let has_no_time = self.node(id)?.metadata().changed == Modified::of_ms(0);
         self.edit(id, |draft| {

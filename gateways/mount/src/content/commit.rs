@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use gossamer_client::mount::File;
+use gossamer_client::mount::{File, Marking, Marks};
 use rustix::io::{Errno, Result};
 use tokio::time::Instant;
 
@@ -108,7 +108,7 @@ impl FileSystem {
 
     async fn try_store(&self, id: NodeId) -> Result<()> {
         let _paths = self.paths.read().await;
-        let (evictions, path, base, edit) = {
+        let (evictions, path, base, edit, marks) = {
             let mut state = self.state();
             let evictions = state.evictions;
             let node = state.node(id)?;
@@ -125,10 +125,14 @@ impl FileSystem {
                 _ => return Err(Errno::STALE),
             }
             node.is_committing = true;
-            (evictions, node.path.clone(), node.file.clone(), edit)
+            let (path, base, is_folder) = (node.path.clone(), node.file.clone(), node.entry.is_folder());
+            let marks =
+                if is_folder { Marks::default() } else { state.saves.choose_marks(id, base.as_ref()) };
+            (evictions, path, base, edit, marks)
         };
         let (path, base, edit) = (&path, &base, &edit);
         let stored = self.send(evictions, |session| async move {
+            let session = Marking::new(session, marks);
             match base {
                 Some(base) => session.write(base, edit).await,
                 None => session.create(path, edit).await,
@@ -137,7 +141,9 @@ impl FileSystem {
         let stored = stored.await;
         let mut state = self.state();
         state.node(id)?.is_committing = false;
-        state.note_stored(id, stored?)
+        let stored = stored?;
+        state.saves.note_stored(id, base.as_ref(), &stored, marks);
+        state.note_stored(id, stored)
     }
 
     /// Merges the patches of files that have been closed for this long, or of all if the mount stops.

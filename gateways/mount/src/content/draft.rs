@@ -103,6 +103,7 @@ impl State {
     /// Drops a draft that cannot be stored. Every handle that is open now reports that from now on.
     pub(crate) fn lose_draft(&mut self, id: NodeId, why: Errno) {
         let (Some(draft), Some(node)) = (self.take_draft(id), self.nodes.get_mut(&id)) else { return };
+        self.saves.forget(id);
         let is_delayed = matches!(node.place, Place::Delayed);
         if is_delayed || node.writers > 0 || !draft.content.is_empty() {
             tracing::error!("{}: changes were not stored: {why}", node.path);

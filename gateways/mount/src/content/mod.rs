@@ -1,5 +1,5 @@
 //! Files from [`open`] to close: [`mod@write`] and [`attributes`] collect changes in a [`draft`], whose [`overlay`] covers the stored version
-//! for [`read`], until [`commit`] stores it. [`risk`] says when that must not wait.
+//! for [`read`], until [`commit`] stores it. [`risk`] says when that must not wait, and [`saves`] where a program's save ends.
 
 pub(crate) mod attributes;
 mod commit;
@@ -8,4 +8,5 @@ pub(crate) mod open;
 mod overlay;
 pub(crate) mod read;
 mod risk;
+pub(crate) mod saves;
 pub(crate) mod write;

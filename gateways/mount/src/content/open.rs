@@ -3,6 +3,7 @@
 //! The kernel opens a node that it may have found a second ago. If the name may belong to another file by now, the answer is ESTALE, at which
 //! the kernel looks the path up again. It does so only once, so the second attempt takes the file that this lookup has found.
 
+use std::path::Path;
 use std::sync::Arc;
 
 use gossamer_client::mount::File;
@@ -10,6 +11,7 @@ use rustix::io::{Errno, Result};
 use tokio::time::Instant;
 
 use super::read::ReadAhead;
+use super::saves::Finisher;
 use crate::locks::LockOwner;
 use crate::names::find::{CACHE_TIME, Detail, Freshness};
 use crate::node::{NodeId, Place};
@@ -30,11 +32,24 @@ pub(crate) struct Handle {
     purpose: Purpose,
     /// Whether it counts among the writers of its node.
     awaits_close: bool,
+    /// The thread that has opened it.
+    opener: u32,
+    pub(super) has_written: bool,
     /// The losses of its node before it was opened.
     losses: u64,
     /// Whether its next write waits until it is stored.
     pub(super) is_at_risk: bool,
     pub(super) ahead: ReadAhead,
+}
+
+impl Handle {
+    /// Whether a flush by this thread is most likely the last one. A shell closes a copy before the first write, and children close theirs
+    /// when they begin or end.
+    fn is_closed_by(&self, thread: u32) -> bool {
+        let is_of_opener =
+            || thread == self.opener || Path::new(&format!("/proc/{thread}/task/{}", self.opener)).exists();
+        self.awaits_close && self.has_written && is_of_opener()
+    }
 }
 
 /// An `open` that the kernel is about to repeat.
@@ -72,23 +87,34 @@ impl FileSystem {
             (Err(errno), _) => return Err(errno),
         };
         state.build_on(id, file)?;
-        let handle = state.add_handle(id, purpose)?;
+        let handle = state.add_handle(id, purpose, thread)?;
         state.handles.entry(handle).and_modify(|handle| handle.is_at_risk = is_at_risk);
         Ok(handle)
     }
 
     pub(crate) async fn sync(self: &Arc<Self>, handle: HandleId) -> Result<()> {
         let id = self.state().check(handle)?;
+        self.state().saves.note_sync(id);
         let (committed, settled) = tokio::join!(self.commit(id), self.settle());
+        Finisher(self).start();
         committed.and(settled).and_then(|()| self.state().check(handle).map(drop))
     }
 
     /// Closes one descriptor of an open file, which releases the `fcntl` locks of its process.
-    pub(crate) async fn close(self: &Arc<Self>, handle: HandleId, owner: LockOwner) -> Result<()> {
+    pub(crate) async fn close(
+        self: &Arc<Self>,
+        handle: HandleId,
+        owner: LockOwner,
+        thread: u32,
+    ) -> Result<()> {
+        let is_last = self.state().handles.get(&handle).is_some_and(|handle| handle.is_closed_by(thread));
         let (id, purpose) = self.state().note_close(handle)?;
         self.unlock_all(id, |lock| lock.owner == owner);
         if purpose == Purpose::Read {
             return Ok(());
+        }
+        if is_last {
+            self.state().saves.presume_closed(id, handle);
         }
         let waits = match self.with_node(id, |node| node.place.clone())? {
             Place::Delayed => self.is_at_risk(id).await,
@@ -107,6 +133,8 @@ impl FileSystem {
     pub(crate) fn release(self: &Arc<Self>, handle: HandleId) -> Result<()> {
         let (id, _) = self.state().note_close(handle)?;
         self.unlock_all(id, |lock| lock.handle == handle);
+        self.state().saves.note_release(id, handle);
+        Finisher(self).start();
         let mut state = self.state();
         state.handles.remove(&handle);
         state.fenced.remove(&handle);
@@ -146,16 +174,37 @@ impl State {
         HandleId(self.last_handle)
     }
 
-    pub(crate) fn add_handle(&mut self, id: NodeId, purpose: Purpose) -> Result<HandleId> {
+    pub(crate) fn add_handle(&mut self, id: NodeId, purpose: Purpose, opener: u32) -> Result<HandleId> {
         let (handle, awaits_close) = (self.next_handle(), purpose == Purpose::Write);
         let node = self.node(id)?;
         node.handles += 1;
         node.writers += usize::from(awaits_close);
         let losses = node.losses.0;
         let ahead = ReadAhead::default();
-        self.handles
-            .insert(handle, Handle { node: id, purpose, awaits_close, losses, is_at_risk: false, ahead });
+        self.handles.insert(
+            handle,
+            Handle {
+                node: id,
+                purpose,
+                awaits_close,
+                opener,
+                has_written: false,
+                losses,
+                is_at_risk: false,
+                ahead,
+            },
+        );
         Ok(handle)
+    }
+
+    /// The newest handle of a node whose first `close` is still to come.
+    pub(super) fn find_newest_writer(&self, id: NodeId) -> Option<HandleId> {
+        self.nodes.get(&id).filter(|node| node.writers > 0)?;
+        self.handles
+            .iter()
+            .filter(|(_, it)| it.node == id && it.awaits_close)
+            .map(|(handle, _)| *handle)
+            .max()
     }
 
     /// The node of a handle that has lost neither data nor a lock.

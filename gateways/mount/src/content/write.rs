@@ -66,6 +66,8 @@ impl FileSystem {
             }
             draft.content.batch(end, BATCH_CHUNKS)
         })?;
+        state.saves.note_change(id, handle);
+        state.handles.entry(handle).and_modify(|handle| handle.has_written = true);
         if let Some((first, chunks)) = batch {
             state.node(id)?.staging += 1;
             self.detach(async move |fs| fs.stage(evictions, id, first, chunks).await);
@@ -80,6 +82,7 @@ impl FileSystem {
         let _turn = self.turn(id).await?;
         let mut state = self.state();
         state.admit(id)?;
+        state.saves.note_change(id, handle);
         state.edit(id, |draft| {
             draft.touch();
             draft.content.extend(size);

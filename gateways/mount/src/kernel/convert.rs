@@ -74,7 +74,7 @@ pub(super) fn update(changes: SetAttr) -> Update {
     let SetAttr { size, mode, uid, gid, mtime, .. } = changes;
     let modified =
         mtime.map(|time| if let TimeOrNow::SpecificTime(time) = time { time_of(time) } else { now() });
-    Update { size, permissions: mode.map(|mode| mode.bits().into()), uid, gid, modified, xattr: None }
+    Update { size, permissions: mode.map(|mode| mode.bits().into()), uid, gid, modified, ..Update::default() }
 }
 
 /// Only attributes of users are stored. The kernel asks for another one before every write.

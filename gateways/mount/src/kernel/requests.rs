@@ -20,6 +20,7 @@ use gossamer_client::mount::{CHUNK_BYTES, Replace};
 use rustix::fs::{FileType, OFlags};
 
 use super::convert::{self, attr, entry, errno, has, name, new, purpose};
+use crate::content::attributes::Update;
 use crate::content::open::HandleId;
 use crate::content::write::Position;
 use crate::locks::LockOwner::{Fcntl, Flock};
@@ -69,10 +70,11 @@ impl AsyncFilesystem for Requests {
         cx: &Context,
         ino: INodeNo,
         changes: SetAttr,
-        _: Option<FileHandle>,
+        fh: Option<FileHandle>,
         _: bool,
     ) -> Result<AttrResponse> {
-        self.wait(cx, self.0.update(NodeId(ino.0), convert::update(changes))).await.map(attr)
+        let update = Update { handle: fh.map(|fh| HandleId(fh.0)), ..convert::update(changes) };
+        self.wait(cx, self.0.update(NodeId(ino.0), update)).await.map(attr)
     }
 
     async fn readlink(&self, cx: &Context, ino: INodeNo) -> Result<PathBuf> {
@@ -132,7 +134,7 @@ impl AsyncFilesystem for Requests {
         owner: Owner,
     ) -> Result<(EntryResponse, OpenResponse)> {
         let new = new(FileType::RegularFile, mode, owner);
-        match self.wait(cx, self.0.create(name(parent, part)?, new, purpose(flags))).await {
+        match self.wait(cx, self.0.create(name(parent, part)?, new, purpose(flags), cx.pid())).await {
             Ok((made, handle)) => Ok((entry(made), opened(handle, FopenFlags::empty()))),
             // Another client was quicker. This makes the kernel start over, and check the mode of that file.
             Err(Errno::EEXIST) if !has(flags, OFlags::EXCL) => Err(Errno::ESTALE),
@@ -227,7 +229,7 @@ impl AsyncFilesystem for Requests {
     }
 
     async fn flush(&self, cx: &Context, _: INodeNo, fh: FileHandle, owner: LockOwner) -> Result<()> {
-        self.wait(cx, self.0.close(HandleId(fh.0), Fcntl(owner.0))).await
+        self.wait(cx, self.0.close(HandleId(fh.0), Fcntl(owner.0), cx.pid())).await
     }
 
     async fn release(

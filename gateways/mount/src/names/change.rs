@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use gossamer_client::Bytes;
-use gossamer_client::mount::{Cursor, Edit, Entry, File, Metadata, Replace};
+use gossamer_client::mount::{Cursor, Edit, Entry, File, Marking, Marks, Metadata, Replace};
+use gossamer_proto::v1::SaveState;
 use rustix::fs::{FileType, Mode};
 use rustix::io::{Errno, Result};
 use tokio::sync::OwnedRwLockReadGuard;
@@ -38,8 +39,9 @@ pub(crate) struct New {
 
 impl FileSystem {
     pub(crate) async fn make(self: &Arc<Self>, name: Name, new: New) -> Result<Attributes> {
+        let marks = if new.kind.is_file() { Marks::of_new(SaveState::Finished) } else { Marks::default() };
         let (file, _paths) =
-            self.in_folder(name.parent, || self.store_new(name.clone(), new.clone())).await?;
+            self.in_folder(name.parent, || self.store_new(name.clone(), new.clone(), marks)).await?;
         let id = self.identify(file.entry()).await?;
         let mut state = self.state();
         state.enter(id, file.entry(), Place::Stored);
@@ -52,19 +54,29 @@ impl FileSystem {
         name: Name,
         new: New,
         purpose: Purpose,
+        thread: u32,
     ) -> Result<(Attributes, HandleId)> {
-        let id = if self.is_exclusive() && !self.is_at_risk(name.parent).await {
-            self.create_delayed(&name, &new).await?
+        let will_write = purpose == Purpose::Write;
+        let marks = Marks::of_new(if will_write { SaveState::Unfinished } else { SaveState::Finished });
+        let (id, stored) = if self.is_exclusive() && !self.is_at_risk(name.parent).await {
+            (self.create_delayed(&name, &new).await?, None)
         } else {
             let (file, _paths) =
-                self.in_folder(name.parent, || self.store_new(name.clone(), new.clone())).await?;
+                self.in_folder(name.parent, || self.store_new(name.clone(), new.clone(), marks)).await?;
             let (id, mut state) = (NodeId::of(file.entry()), self.state());
             state.enter(id, file.entry(), Place::Stored);
             state.adopt(id, &file);
-            id
+            (id, Some(file))
         };
         let mut state = self.state();
-        Ok((self.attributes(&state, id)?, state.add_handle(id, purpose)?))
+        let (attributes, handle) = (self.attributes(&state, id)?, state.add_handle(id, purpose, thread)?);
+        if will_write {
+            state.saves.note_change(id, handle);
+        }
+        if let Some(file) = stored {
+            state.saves.note_stored(id, None, &file, marks);
+        }
+        Ok((attributes, handle))
     }
 
     async fn create_delayed(self: &Arc<Self>, name: &Name, new: &New) -> Result<NodeId> {
@@ -102,14 +114,24 @@ impl FileSystem {
     }
 
     /// The guard keeps its path valid until it has a node.
-    async fn store_new(self: &Arc<Self>, name: Name, new: New) -> Result<(File, OwnedRwLockReadGuard<()>)> {
+    async fn store_new(
+        self: &Arc<Self>,
+        name: Name,
+        new: New,
+        marks: Marks,
+    ) -> Result<(File, OwnedRwLockReadGuard<()>)> {
         let evictions = self.admit_name(&name)?;
         let mut edit = Edit { size: new.content.len() as u64, ..Edit::new(self.inherit(&name, &new)?) };
         edit.ranges.extend((edit.size > 0).then_some((0, new.content)));
         let storing = self.detach(async move |fs| {
             let paths = fs.paths.clone().read_owned().await;
             let (full, edit) = (&fs.full(&name, new.kind)?, &edit);
-            let file = fs.send(evictions, |session| async move { session.create(full, edit).await }).await?;
+            let file = fs
+                .send(
+                    evictions,
+                    |session| async move { Marking::new(session, marks).create(full, edit).await },
+                )
+                .await?;
             let mut state = fs.state();
             if let Some(at) = state.cache.add_written(file.clone().into()).filter(|_| new.kind.is_dir()) {
                 state.cache.add_listing(at, path::of(full), &[]);

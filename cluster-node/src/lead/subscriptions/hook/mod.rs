@@ -15,8 +15,9 @@ mod url;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use gossamer_client::Info;
 use gossamer_client::json::Event;
-use gossamer_client::{Change, Info};
+use gossamer_client::saves::{Interest, Report};
 use gossamer_proto::hash::Hash;
 use gossamer_proto::v1::{self, Progress};
 use gossamer_proto::webhook::{self, ID_HEADER, SIGNATURE_HEADER, TIME_HEADER};
@@ -51,16 +52,16 @@ pub(super) async fn check(lead: &Lead, url: &str) -> Result<(), String> {
 }
 
 impl Destination for Hook {
-    fn take<'a>(&'a self, changes: &'a [Change]) -> BoxFuture<'a, Result<u64, String>> {
+    fn take<'a>(&'a self, changes: &'a [Report]) -> BoxFuture<'a, Result<u64, String>> {
         Box::pin(async move {
             let (first, mut last, mut body) =
-                (changes.first().map_or(0, |first| first.index), 0, Body::new());
-            for change in changes {
-                if change.index != last && body.is_full() {
+                (changes.first().map_or(0, |first| first.change.index), 0, Body::new());
+            for report in changes {
+                if report.change.index != last && body.is_full() {
                     break;
                 }
-                body.add(&Event::changed(change))?;
-                last = change.index;
+                body.add(&Event::reported(report))?;
+                last = report.change.index;
             }
             self.post(&format!("{}-{first}-{last}", self.number), body).await?;
             Ok(last)
@@ -85,7 +86,9 @@ impl Destination for Hook {
                     break;
                 }
                 let info = Info::of_listed(file).ok_or("a record has no valid hash")?;
-                body.add(&Event::listed(&info))?;
+                if Interest::of_hook(&self.hook).includes(&info.name) {
+                    body.add(&Event::listed(&info))?;
+                }
                 last = Some(info.name);
             }
             // The id is a hash of the content, because files may have changed since a failed attempt, and receivers skip a post whose id

@@ -1,0 +1,60 @@
+//! Tells the cluster where saves end (ADR 86). Below level 4, nothing is told.
+
+use gossamer_proto::v1::{self, SaveState, mount_change::Kind};
+
+use super::{Edit, File, MountError, Session};
+
+/// What a write says about its record, and about the one that it replaces.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Marks {
+    /// Of the new record.
+    pub written: SaveState,
+    /// Corrects the mark of the replaced record.
+    pub replaced: SaveState,
+}
+
+impl Marks {
+    /// Those of a new file.
+    pub fn of_new(written: SaveState) -> Marks {
+        Marks { written, replaced: SaveState::Unknown }
+    }
+
+    /// Those of one of the patches that a write is split into. Only the last one can end a save.
+    pub(super) fn of_patch(self, place: usize, patches: usize) -> Marks {
+        if self.written == SaveState::Unknown {
+            return self;
+        }
+        Marks {
+            written: if place + 1 == patches { self.written } else { SaveState::Unfinished },
+            replaced: if place == 0 { self.replaced } else { SaveState::Unknown },
+        }
+    }
+}
+
+/// A session whose writes have marks.
+pub struct Marking(Session);
+
+impl Marking {
+    /// Gives the writes of a session these marks.
+    pub fn new(mut session: Session, marks: Marks) -> Marking {
+        if session.volume.client.has_saves() {
+            session.marks = marks;
+        }
+        Marking(session)
+    }
+
+    /// As [`Session::create`].
+    pub async fn create(&self, name: &str, edit: &Edit) -> Result<File, MountError> {
+        self.0.create(name, edit).await
+    }
+
+    /// As [`Session::write`].
+    pub async fn write(&self, base: &File, edit: &Edit) -> Result<File, MountError> {
+        self.0.write(base, edit).await
+    }
+
+    /// Marks a current or old version as the end of a save.
+    pub async fn finish(session: &Session, name: String, version: u64) -> Result<(), MountError> {
+        session.change(Kind::FinishSave(v1::FinishSave { name, version })).await.map(drop)
+    }
+}
