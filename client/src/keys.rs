@@ -4,8 +4,8 @@ use bytes::Bytes;
 use gossamer_proto::rights::Rights;
 use gossamer_proto::token::Token;
 use gossamer_proto::v1::{
-    AddKey, ChangeKey, Code, EndKey, Failure, Grant, GrantKey, NotedChange, Queue, ReadKeys, ReadNotes,
-    change_key::Change, outcome, task,
+    AddKey, ChangeKey, Code, EndKey, Failure, Grant, GrantKey, GrantState, NotedChange, Queue, ReadKeys,
+    ReadNotes, change_key::Change, outcome, task,
 };
 
 use crate::retry::AskError;
@@ -23,6 +23,14 @@ pub struct KeyInfo {
     pub until_ms: Option<u64>,
     /// The id with which programs sign in, if the key has one.
     pub id: Option<String>,
+    /// The scopes among `grants` in which a [link](crate::link) allows nothing, because its file has left that name.
+    pub asleep: Vec<String>,
+    /// The other scopes that name no existing file or folder, if the listing has looked for them.
+    #[doc(hidden)]
+    pub gone: Vec<String>,
+    /// The scopes that a link had before it was granted others, the oldest first.
+    #[doc(hidden)]
+    pub former_scopes: Vec<String>,
 }
 
 impl Client {
@@ -124,23 +132,49 @@ impl Client {
     /// Lists all keys. A client whose key does not own everything sees only its own key, and the rights of other keys in the scopes that it
     /// owns.
     pub async fn keys(&self) -> Result<Vec<KeyInfo>, AskError> {
+        self.read_keys(ReadKeys::default()).await
+    }
+
+    /// As [`Client::keys`], and finds the rights to places that are gone.
+    #[doc(hidden)]
+    pub async fn keys_with_gone(&self) -> Result<Vec<KeyInfo>, AskError> {
+        self.read_keys(ReadKeys { finds_gone: true, ..ReadKeys::default() }).await
+    }
+
+    async fn read_keys(&self, first: ReadKeys) -> Result<Vec<KeyInfo>, AskError> {
         let mut budget = self.budget(&*self.0.progress, "list the keys".to_owned());
-        let (mut keys, mut from) = (Vec::<KeyInfo>::new(), Some(ReadKeys::default()));
+        let (mut keys, mut from) = (Vec::<KeyInfo>::new(), Some(first));
         while let Some(read) = from {
             let answered = self.ask(Queue::ReadQueue, task::Kind::ReadKeys(read), &mut budget).await?;
             let outcome::Kind::Keys(page) = answered.kind else {
                 return Err(budget.nonsense("no keys in the answer"));
             };
-            for AddKey { name, grants, until_ms, id, .. } in page.keys {
+            for AddKey { name, grants, until_ms, id, former_scopes, .. } in page.keys {
+                let scopes = |state| {
+                    grants.iter().filter(|it| it.state() == state).map(|it| it.scope.clone()).collect()
+                };
+                let (asleep, gone): (Vec<_>, Vec<_>) = (scopes(GrantState::Asleep), scopes(GrantState::Gone));
                 let known = |Grant { scope, rights, .. }| Some((scope, Rights::of_number(rights)?));
                 let grants = grants.into_iter().filter_map(known);
                 // The last key of a page may go on in the next one.
                 match keys.last_mut().filter(|last| last.name == name) {
-                    Some(last) => last.grants.extend(grants),
+                    Some(last) => {
+                        last.grants.extend(grants);
+                        last.asleep.extend(asleep);
+                        last.gone.extend(gone);
+                    }
                     None => {
                         let until_ms = Some(until_ms).filter(|until| *until > 0);
                         let id = Some(id).filter(|id| !id.is_empty());
-                        keys.push(KeyInfo { name, grants: grants.collect(), until_ms, id });
+                        keys.push(KeyInfo {
+                            name,
+                            grants: grants.collect(),
+                            until_ms,
+                            id,
+                            asleep,
+                            gone,
+                            former_scopes,
+                        });
                     }
                 }
             }

@@ -1,5 +1,5 @@
 //! Links, by which somebody without a key reads one file or folder in a browser. A link holds a key that may read only that: it is listed,
-//! checked and ended like any other key.
+//! checked and ended like any other key. From level 4 on, the link to a file sleeps while that file has left its name.
 
 use gossamer_proto::hex;
 use gossamer_proto::rights::Rights;

@@ -189,7 +189,6 @@ fn options(rights: Rights, scope: &str) -> String {
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;
-    use std::sync::Arc;
 
     use super::*;
     use crate::storage::catalogue::client_keys::ClientKey;
@@ -199,14 +198,10 @@ mod tests {
     fn messages() {
         let key = |name: &str, scope: &str, rights| {
             let record = v1::AddKey { name: name.to_owned(), ..Default::default() };
-            Arc::new(ClientKey {
-                record,
-                grants: BTreeMap::from([(scope.to_owned(), rights)]),
-                ..Default::default()
-            })
+            ClientKey { record, grants: BTreeMap::from([(scope.to_owned(), rights)]), ..Default::default() }
         };
         let keys = [(7, key("anna", "trips/", Rights::READ)), (8, key("ben", "photos/", Rights::OWN))];
-        let clients = ClientKeys { keys: BTreeMap::from(keys) };
+        let clients = ClientKeys::from_iter(keys);
         let said = |by, task: Kind| {
             let missing = judge(&clients, by, &task).unwrap_err();
             text(&clients, by, &missing)

@@ -42,6 +42,12 @@ struct Row {
     /// The id by which S3 clients use it.
     #[serde(skip_serializing_if = "Option::is_none")]
     id: Option<String>,
+    /// Where a link allows nothing, because its file has left that name.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    asleep: Vec<String>,
+    /// The other places that do not exist.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    gone: Vec<String>,
 }
 
 pub(super) async fn run(common: &Common, action: KeyAction) -> Result<(), Failure> {
@@ -49,7 +55,7 @@ pub(super) async fn run(common: &Common, action: KeyAction) -> Result<(), Failur
         KeyAction::Add { name, grants, until, login } => {
             add(common, &name, &grants, until.as_deref(), &login).await
         }
-        KeyAction::Ls => print(common, own_client(common).await?.keys().await.map_err(failed)?),
+        KeyAction::Ls => print(common, own_client(common).await?.keys_with_gone().await.map_err(failed)?),
         KeyAction::Grant { name, grants, revoke } => {
             let revoked: Vec<String> = revoke.iter().map(|given| scope(given)).collect::<Result<_, _>>()?;
             let grants = rights(&grants)?;
@@ -226,7 +232,20 @@ fn lines(key: &KeyInfo) -> Vec<Vec<String>> {
     };
     match &key.grants[..] {
         [] => vec![line("nothing".to_owned(), "-")],
-        grants => grants.iter().map(|(scope, rights)| line(rights.to_string(), shown(scope))).collect(),
+        grants => {
+            grants.iter().map(|(scope, rights)| line(rights.to_string(), &marked(key, scope))).collect()
+        }
+    }
+}
+
+/// A scope, and why the right is of no use now.
+fn marked(key: &KeyInfo, scope: &String) -> String {
+    if key.asleep.contains(scope) {
+        format!("{scope} (asleep: its file is gone)")
+    } else if key.gone.contains(scope) {
+        format!("{scope} (not there)")
+    } else {
+        shown(scope).to_owned()
     }
 }
 
@@ -237,7 +256,16 @@ impl Row {
             scopes.map(|(scope, _)| shown(scope).to_owned()).collect()
         };
         let (read, write, own) = (with(Rights::READ), with(Rights::WRITE), with(Rights::OWN));
-        Row { read, write, own, until: key.until_ms.map(size::time), name: key.name, id: key.id }
+        Row {
+            read,
+            write,
+            own,
+            until: key.until_ms.map(size::time),
+            name: key.name,
+            id: key.id,
+            asleep: key.asleep,
+            gone: key.gone,
+        }
     }
 }
 

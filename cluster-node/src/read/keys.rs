@@ -4,13 +4,15 @@ use std::ops::Bound;
 
 use bytes::Bytes;
 use gossamer_proto::limits::{LIST_PAGE, MESSAGE_BYTES};
-use gossamer_proto::rights::{EVERYTHING, MEMBER, Rights};
-use gossamer_proto::v1::{self, outcome};
+use gossamer_proto::name::is_folder;
+use gossamer_proto::rights::{EVERYTHING, MEMBER, Rights, topics_of};
+use gossamer_proto::v1::{self, GrantState, outcome};
 use prost::Message;
 
 use crate::steal::answer::{Answer, unavailable};
 use crate::storage::catalogue::Catalogue;
 use crate::storage::catalogue::client_keys::ClientKeys;
+use crate::storage::kv::backend::BackendError;
 
 /// Returns the keys, without their secrets unless one is asked for by its id. The caller has passed a read barrier.
 pub(super) fn keys(catalogue: &Catalogue, by: u64, from: &v1::ReadKeys) -> Answer {
@@ -18,9 +20,31 @@ pub(super) fn keys(catalogue: &Catalogue, by: u64, from: &v1::ReadKeys) -> Answe
         Some(access) if !from.id.is_empty() => {
             Answer::Done(outcome::Kind::Keys(login(&access.clients, by, &from.id)))
         }
-        Some(access) => Answer::Done(outcome::Kind::Keys(page(&access.clients, by, from))),
+        Some(access) => {
+            let mut keys = page(&access.clients, by, from);
+            match from.finds_gone.then(|| mark_gone(catalogue, &access.clients, &mut keys)) {
+                Some(Err(error)) => unavailable(error),
+                _ => Answer::Done(outcome::Kind::Keys(keys)),
+            }
+        }
         None => unavailable("no catalogue here yet"),
     }
+}
+
+/// Marks the rights to files and folders that do not exist.
+fn mark_gone(catalogue: &Catalogue, clients: &ClientKeys, page: &mut v1::Keys) -> Result<(), BackendError> {
+    let grants = page.keys.iter_mut().flat_map(|key| &mut key.grants);
+    for grant in grants.filter(|grant| grant.state() == GrantState::Usable) {
+        let exists = match &*grant.scope {
+            scope if scope == EVERYTHING || topics_of(scope).is_some() => true,
+            folder if is_folder(folder) => catalogue.has_folder_for(clients, MEMBER, folder)?,
+            file => catalogue.file(file)?.is_some(),
+        };
+        if !exists {
+            grant.set_state(GrantState::Gone);
+        }
+    }
+    Ok(())
 }
 
 /// The key with this id. Only members get its secret, with which they check signatures.
@@ -63,6 +87,7 @@ fn page(clients: &ClientKeys, by: u64, from: &v1::ReadKeys) -> v1::Keys {
         let first = if *number == from.number { from.scope.as_str() } else { "" };
         let (public_key, greeting, secret, salt) = Default::default();
         let mut shown = v1::AddKey { public_key, greeting, secret, salt, ..key.record.clone() };
+        shown.former_scopes.retain(|scope| *number == by || owns(scope));
         let after: (Bound<&str>, Bound<&str>) = (Bound::Included(first), Bound::Unbounded);
         for (scope, rights) in key.grants.range::<str, _>(after) {
             if *number != by && !owns(scope) {
@@ -73,10 +98,11 @@ fn page(clients: &ClientKeys, by: u64, from: &v1::ReadKeys) -> v1::Keys {
                 let next = Some(v1::ReadKeys { number: *number, scope: scope.clone(), ..from.clone() });
                 return v1::Keys { keys, next };
             }
+            let state = if key.asleep.contains_key(scope) { GrantState::Asleep } else { GrantState::Usable };
             shown.grants.push(v1::Grant {
                 scope: scope.clone(),
                 rights: rights.number().into(),
-                ..Default::default()
+                state: state.into(),
             });
             room -= 1;
         }
@@ -106,8 +132,6 @@ pub(super) fn notes(catalogue: &Catalogue, read: &v1::ReadNotes) -> Answer {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-    use std::sync::Arc;
 
     use super::*;
     use crate::storage::catalogue::client_keys::ClientKey;
@@ -123,20 +147,18 @@ mod tests {
                 salt: vec![2; 16].into(),
                 ..Default::default()
             };
-            Arc::new(ClientKey {
+            ClientKey {
                 record,
                 grants: scopes.into_iter().map(|scope| (scope, rights)).collect(),
                 ..Default::default()
-            })
+            }
         };
         let many = |bucket: &str| (0..1500).map(|at| format!("{bucket}/{at:04}/")).collect::<Vec<_>>();
-        let clients = ClientKeys {
-            keys: BTreeMap::from([
-                (5, key("anna", [many("photos"), many("trips")].concat(), Rights::READ)),
-                (6, key("ben", vec!["photos/".into()], Rights::OWN)),
-                (7, key("cora", vec![], Rights::READ)),
-            ]),
-        };
+        let clients = ClientKeys::from_iter([
+            (5, key("anna", [many("photos"), many("trips")].concat(), Rights::READ)),
+            (6, key("ben", vec!["photos/".into()], Rights::OWN)),
+            (7, key("cora", vec![], Rights::READ)),
+        ]);
         let all = |by| {
             let (mut from, mut seen) = (v1::ReadKeys::default(), Vec::new());
             loop {

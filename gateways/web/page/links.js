@@ -32,7 +32,7 @@ export function linkTo(name) {
   });
 }
 
-/** Shows the links that work now. */
+/** Shows the links that have not ended. */
 export async function links() {
   const list = el('ul.lines', {}, el('li', {}, 'Reading …'));
   const error = el('p.error', { role: 'alert' });
@@ -41,7 +41,9 @@ export async function links() {
     const all = await request('GET', '/api/links');
     list.replaceChildren(...all.length ? all.map(line) : [el('li', {}, 'There are none. “Get a link” in the menu of a file or folder makes one.')]);
   };
-  const line = ({ key, name, until_ms: until }) => el('li', {}, el('div', {}, el('b', {}, last(name)), el('p.soft', {}, `${name} · until ${moment(until)}`)),
+  const line = ({ key, name, until_ms: until, asleep, gone }) => el('li', {}, el('div', {}, el('b', {}, last(name)), el('p.soft', {}, `${name} · until ${moment(until)}`),
+    asleep && el('p.soft', {}, 'Asleep: its file was deleted or moved. It works again if that file comes back.'),
+    gone && el('p.soft', {}, name.endsWith('/') ? 'This folder is gone. The link will open the next one of this name.' : 'This file is gone.')),
     el('button', { type: 'button', 'aria-label': `End the link to ${last(name)}`, onclick: () => attempt(async () => {
       await request('DELETE', `/api/links/${encodeURIComponent(key)}`);
       await draw();

@@ -45,6 +45,10 @@ struct KeyResponse {
     own: Vec<String>,
     /// When it expires, in UTC.
     until: Option<String>,
+    /// Where a link allows nothing, because its file has left that name.
+    asleep: Vec<String>,
+    /// The other places that do not exist.
+    gone: Vec<String>,
 }
 
 impl KeyResponse {
@@ -54,7 +58,15 @@ impl KeyResponse {
             scopes.map(|scope| if scope == EVERYTHING { "/".to_owned() } else { scope.clone() }).collect()
         };
         let (read, write, own) = (with(Rights::READ), with(Rights::WRITE), with(Rights::OWN));
-        KeyResponse { read, write, own, until: key.until_ms.map(gossamer_client::json::time), name: key.name }
+        KeyResponse {
+            read,
+            write,
+            own,
+            until: key.until_ms.map(gossamer_client::json::time),
+            name: key.name,
+            asleep: key.asleep,
+            gone: key.gone,
+        }
     }
 }
 
@@ -73,7 +85,7 @@ impl Page {
 
     /// `GET /api/keys`.
     pub(crate) async fn keys(&self, session: &Session) -> Result<Response<Body>, Refusal> {
-        let keys = session.client.keys().await?;
+        let keys = session.client.keys_with_gone().await?;
         Ok(json(&keys.into_iter().map(KeyResponse::of).collect::<Vec<_>>()))
     }
 

@@ -1,5 +1,6 @@
 //! Makes, lists, ends and serves [links](gossamer_client::link).
 
+use gossamer_client::KeyInfo;
 use gossamer_client::folders::last_part;
 use gossamer_client::link::{KEY_PREFIX, Link, encoded};
 use gossamer_proto::channel::Body;
@@ -37,6 +38,10 @@ struct ListedLink {
     key: String,
     name: String,
     until_ms: Option<u64>,
+    /// Its file has left that name.
+    asleep: bool,
+    /// Nothing has that name, but the link opens whatever gets it.
+    gone: bool,
 }
 
 impl Page {
@@ -69,10 +74,11 @@ impl Page {
 
     /// `GET /api/links`.
     pub(crate) async fn links(&self, session: &Session) -> Result<Response<Body>, Refusal> {
-        let keys = session.client.keys().await?;
+        let keys = session.client.keys_with_gone().await?;
         let links = keys.into_iter().filter(|key| key.name.starts_with(KEY_PREFIX)).filter_map(|key| {
-            let (name, _) = key.grants.into_iter().next()?;
-            Some(ListedLink { key: key.name, name, until_ms: key.until_ms })
+            let name = awake_scopes(&key).next().or(key.asleep.first())?.clone();
+            let (asleep, gone) = (key.asleep.contains(&name), key.gone.contains(&name));
+            Some(ListedLink { key: key.name, name, until_ms: key.until_ms, asleep, gone })
         });
         Ok(json(&links.collect::<Vec<_>>()))
     }
@@ -95,23 +101,44 @@ impl Page {
             Link::of_path(call.parts.uri.path()).zip(self.clients.token()).ok_or_else(incomplete)?;
         let session = self.of_key(&token, link.key(&token).map_err(|_| incomplete())?)?;
         let keys = session.client.keys().await.map_err(|error| for_guest(error.into()))?;
-        let own = keys.into_iter().find(|key| key.name == link.key_name);
-        let (scope, _) = own.and_then(|key| key.grants.into_iter().next()).ok_or_else(ended)?;
-        // Programs for messages drop a slash at the end of a link.
-        if scope.strip_suffix('/') == Some(&link.name) {
-            return redirect(&format!("{}/", encoded(last_part(&scope))));
-        }
-        if link.name != scope && !(is_folder(&scope) && link.name.starts_with(&scope)) {
-            return Err(incomplete());
-        }
+        let own =
+            keys.iter().find(|key| key.name == link.key_name && !key.grants.is_empty()).ok_or_else(ended)?;
+        let Some(scope) = awake_scopes(own).find(|scope| contains(scope, &link.name)) else {
+            return redirect(&find_way(own, &link.name, call)?);
+        };
         let (client, name) = (&session.client, &link.name);
         let answered = match is_folder(name) {
-            true if call.query("zip").is_empty() => shared_folder::show(client, call, &scope, name).await,
+            true if call.query("zip").is_empty() => shared_folder::show(client, call, scope, name).await,
             true => archive::archive(self, &session, call, name).await,
             false => get::get(self, client, call, name, !call.query("save").is_empty()).await,
         };
         answered.map_err(for_guest)
     }
+}
+
+fn awake_scopes(key: &KeyInfo) -> impl Iterator<Item = &String> {
+    key.grants.iter().map(|(scope, _)| scope).filter(|scope| !key.asleep.contains(scope))
+}
+
+fn contains(scope: &str, name: &str) -> bool {
+    name == scope || (is_folder(scope) && name.starts_with(scope))
+}
+
+/// Returns the relative address that is meant by a name which a link does not open.
+fn find_way(key: &KeyInfo, name: &str, call: &Call) -> Result<String, Refusal> {
+    let left = || key.asleep.iter().chain(key.former_scopes.iter().rev());
+    // Programs for messages drop a slash at the end of a link.
+    if let Some(folder) = awake_scopes(key).chain(left()).find(|scope| scope.strip_suffix('/') == Some(name))
+    {
+        return Ok(format!("{}/", encoded(last_part(folder))));
+    }
+    let former = left().find(|scope| contains(scope, name)).ok_or_else(incomplete)?;
+    let present = awake_scopes(key).find(|scope| is_folder(scope) == is_folder(former)).ok_or_else(gone)?;
+    let uri = &call.parts.uri;
+    // The first three slashes are those of `/share/KEY/`.
+    let upwards = "../".repeat(uri.path().matches('/').count().saturating_sub(3));
+    let query = uri.query().map(|query| format!("?{query}")).unwrap_or_default();
+    Ok(format!("{upwards}{}{}{query}", encoded(present), encoded(&name[former.len()..])))
 }
 
 fn redirect(to: &str) -> Result<Response<Body>, Refusal> {
@@ -125,13 +152,17 @@ fn for_guest(refusal: Refusal) -> Refusal {
     match refusal.why {
         RefusalKind::Invalid => incomplete(),
         RefusalKind::Denied => ended(),
-        RefusalKind::Missing => Refusal::missing("What this link leads to is no longer there."),
+        RefusalKind::Missing => gone(),
         _ => refusal,
     }
 }
 
 fn incomplete() -> Refusal {
     Refusal::missing("This link is incomplete. Ask for another one.")
+}
+
+fn gone() -> Refusal {
+    Refusal::missing("What this link leads to is no longer there.")
 }
 
 fn ended() -> Refusal {

@@ -3,11 +3,11 @@
 //!
 //! The cost of a check grows with the depth of the name, but hardly with the number of keys and grants.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::Arc;
 
-use gossamer_records::name::internal;
+use gossamer_records::name::{self, internal};
 use gossamer_records::rights::{
     self, ANONYMOUS, ANONYMOUS_NAME, EVERYTHING, GUESTS, GUESTS_NAME, MEMBER, Rights,
 };
@@ -15,6 +15,7 @@ use gossamer_records::subscription;
 use gossamer_records::v1::{self, command::Kind, history_change, subscription::Target};
 
 use super::rows::client_key;
+pub use super::rows::client_key::Sleep;
 use crate::kv::backend::{Backend, BackendError, prefix_end};
 
 /// The key of a person or program.
@@ -24,14 +25,32 @@ pub struct ClientKey {
     pub record: v1::AddKey,
     /// The key's rights, by scope.
     pub grants: BTreeMap<String, Rights>,
+    /// Those of its scopes in which a link allows nothing, because its file has left that name.
+    pub asleep: BTreeMap<String, Sleep>,
     /// Its password and child keys.
     pub logins: v1::Logins,
 }
 
 impl ClientKey {
+    /// Whether it is the key of a link.
+    pub(super) fn is_link(&self) -> bool {
+        let is_link_id = |id: &str| id.len() == 16 && id.bytes().all(|byte| byte.is_ascii_hexdigit());
+        self.record.name.strip_prefix("link-").is_some_and(is_link_id)
+    }
+
+    /// Returns the single files to which it is a link.
+    fn linked_files(&self) -> impl Iterator<Item = &String> {
+        let is_file = |scope: &str| scope != EVERYTHING && !name::is_folder(scope);
+        let grants = self.grants.iter().take_while(|_| self.is_link());
+        grants
+            .filter(move |(scope, rights)| is_file(scope) && **rights == Rights::READ)
+            .map(|(scope, _)| scope)
+    }
+
     /// Returns what the key may do with a file, or everywhere in a scope.
     fn rights(&self, name: &str) -> Rights {
-        let granted = rights::scopes_of(name).filter_map(|scope| self.grants.get(scope));
+        let awake = rights::scopes_of(name).filter(|scope| !self.asleep.contains_key(*scope));
+        let granted = awake.filter_map(|scope| self.grants.get(scope));
         granted.fold(Rights::NONE, |all, some| all | *some)
     }
 
@@ -41,6 +60,7 @@ impl ClientKey {
         let scopes =
             self.grants.range::<str, _>(from).take_while(move |(scope, _)| scope.starts_with(prefix));
         scopes
+            .filter(|(scope, _)| !self.asleep.contains_key(*scope))
             .filter(move |(scope, rights)| rights.has(needed) || self.rights(scope).has(needed))
             .map(|(scope, _)| scope.as_str())
     }
@@ -60,6 +80,16 @@ pub enum Missing {
 pub struct ClientKeys {
     /// There is a record for [`GUESTS`] once their rights have been changed.
     pub keys: BTreeMap<u64, Arc<ClientKey>>,
+    /// The numbers of the links to each file, which every write looks up.
+    links: BTreeMap<String, BTreeSet<u64>>,
+}
+
+impl FromIterator<(u64, ClientKey)> for ClientKeys {
+    fn from_iter<T: IntoIterator<Item = (u64, ClientKey)>>(keys: T) -> Self {
+        let mut all = ClientKeys::default();
+        keys.into_iter().for_each(|(number, key)| all.insert(number, key));
+        all
+    }
 }
 
 impl ClientKeys {
@@ -72,14 +102,40 @@ impl ClientKeys {
             keys.insert(number, ClientKey { record, ..Default::default() });
         }
         for (key, value) in rows(client_key::GRANT_KIND)? {
-            let (number, scope, rights) = client_key::decode_grant(&key, &value)?;
-            keys.entry(number).or_default().grants.insert(scope, rights);
+            let (number, scope, rights, sleep) = client_key::decode_grant(&key, &value)?;
+            let key = keys.entry(number).or_default();
+            key.asleep.extend(sleep.map(|sleep| (scope.clone(), sleep)));
+            key.grants.insert(scope, rights);
         }
         for (key, value) in rows(client_key::LOGINS_KIND)? {
             let (number, logins) = client_key::decode_logins(&key, &value)?;
             keys.entry(number).or_default().logins = logins;
         }
-        Ok(ClientKeys { keys: keys.into_iter().map(|(number, key)| (number, Arc::new(key))).collect() })
+        Ok(keys.into_iter().collect())
+    }
+
+    /// Adds a key, or replaces it.
+    pub(super) fn insert(&mut self, number: u64, key: ClientKey) {
+        self.remove(number);
+        for name in key.linked_files() {
+            self.links.entry(name.clone()).or_default().insert(number);
+        }
+        self.keys.insert(number, Arc::new(key));
+    }
+
+    pub(super) fn remove(&mut self, number: u64) {
+        let Some(key) = self.keys.remove(&number) else { return };
+        for name in key.linked_files() {
+            if self.links.get_mut(name).is_some_and(|links| links.remove(&number) && links.is_empty()) {
+                self.links.remove(name);
+            }
+        }
+    }
+
+    /// Returns the links to a file, asleep or not, with their numbers.
+    pub(super) fn links_to(&self, name: &str) -> impl Iterator<Item = (u64, &ClientKey)> {
+        let numbers = self.links.get(name).into_iter().flatten();
+        numbers.filter_map(|number| Some((*number, &**self.keys.get(number)?)))
     }
 
     /// Returns what a requester may do with a file, or everywhere in a scope.
@@ -111,8 +167,7 @@ impl ClientKeys {
 
     /// Returns whether a requester may see more than the current files. Guests and links may not.
     pub fn sees_history(&self, by: u64) -> bool {
-        let is_link_id = |id: &str| id.len() == 16 && id.bytes().all(|byte| byte.is_ascii_hexdigit());
-        by != GUESTS && !self.name(by).strip_prefix("link-").is_some_and(is_link_id)
+        by != GUESTS && !self.keys.get(&by).is_some_and(|key| key.is_link())
     }
 
     /// Returns whether a requester may read or write anything in a folder.

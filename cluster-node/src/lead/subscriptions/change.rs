@@ -189,7 +189,6 @@ fn visible(clients: &ClientKeys, by: u64, subscription: v1::Subscription) -> Opt
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;
-    use std::sync::Arc;
     use std::sync::atomic::Ordering;
 
     use tokio::time::sleep;
@@ -213,11 +212,12 @@ mod tests {
     /// Owners see hooks, without their secrets. Keys that may read some of the files see only mirrors. Other keys see nothing.
     #[test]
     fn who_sees_what() {
-        let key = |scope: &str, rights| {
-            Arc::new(ClientKey { grants: BTreeMap::from([(scope.to_owned(), rights)]), ..Default::default() })
+        let key = |scope: &str, rights| ClientKey {
+            grants: BTreeMap::from([(scope.to_owned(), rights)]),
+            ..Default::default()
         };
         let keys = [(7, key("trips/", Rights::OWN)), (8, key("trips/a/b/", Rights::READ))];
-        let clients = ClientKeys { keys: BTreeMap::from(keys) };
+        let clients = ClientKeys::from_iter(keys);
         let hook =
             v1::Hook { url: "http://h/p?key=secret".into(), secret: vec![1; 32].into(), only_saves: false };
         let seen = |by, target| {

@@ -12,9 +12,9 @@ use gossamer_records::rights::{
 use gossamer_records::v1::{self, command::Kind};
 use prost::Message;
 
-use super::CommandContext;
 use super::draft::Draft;
 use super::note::note;
+use super::{CommandContext, links};
 use crate::catalogue::applied::Applied;
 use crate::catalogue::client_keys::{ClientKey, ClientKeys};
 use crate::catalogue::rows::client_key;
@@ -61,7 +61,8 @@ pub(super) fn add(
     };
     store(draft, number, ClientKey { record, ..Default::default() }, grants)?;
     let (public_key, greeting, secret, salt) = Default::default();
-    let redacted = v1::AddKey { public_key, greeting, secret, salt, ..add.clone() };
+    let redacted =
+        v1::AddKey { public_key, greeting, secret, salt, former_scopes: Vec::new(), ..add.clone() };
     note(draft, context, Kind::AddKey(redacted), 0)?;
     Ok(Applied::Configured)
 }
@@ -111,9 +112,13 @@ pub(super) fn grant(
     if all_grants - gone.len() + new.len() > GRANTS {
         return Ok(Applied::Invalid);
     }
+    if key.is_link() && !added.is_empty() {
+        links::note_moved(draft, &mut key.record, &gone);
+    }
     for scope in gone {
         draft.remove(client_key::grant_key(number, &scope))?;
         key.grants.remove(&scope);
+        key.asleep.remove(&scope);
     }
     store(draft, number, key, added)?;
     note(draft, context, Kind::GrantKey(grant.clone()), 0)?;
@@ -140,7 +145,7 @@ pub(super) fn end(
         draft.remove(client_key::grant_key(number, scope))?;
     }
     draft.remove(client_key::logins_key(number))?;
-    draft.access().clients.keys.remove(&number);
+    draft.access().clients.remove(number);
     super::mount::session::end_all(draft, |session| session.by == number)?;
     Ok(Applied::Configured)
 }
@@ -159,7 +164,7 @@ fn is_scope(rules: &Rules, scope: &str) -> bool {
     rights::topics_of(scope).is_some() || rules.names.check_scope(scope).is_ok()
 }
 
-/// Adds rights to those that a key has, and stores it.
+/// Adds rights to those that a key has, and stores it. A link wakes in these scopes.
 fn store(
     draft: &mut Draft<'_>,
     number: u64,
@@ -168,10 +173,11 @@ fn store(
 ) -> Result<(), BackendError> {
     for (scope, rights) in added {
         let rights = rights | key.grants.get(scope).copied().unwrap_or_default();
-        draft.set(client_key::grant_key(number, scope), client_key::grant(rights))?;
+        draft.set(client_key::grant_key(number, scope), client_key::grant(rights, None))?;
+        key.asleep.remove(scope);
         key.grants.insert(scope.to_owned(), rights);
     }
     draft.set(client_key::key(number), key.record.encode_to_vec().into())?;
-    draft.access().clients.keys.insert(number, Arc::new(key));
+    draft.access().clients.insert(number, key);
     Ok(())
 }

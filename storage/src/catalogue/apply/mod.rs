@@ -7,7 +7,7 @@
 //! - [`put`], [`commit`], [`copy_file`], [`remove`], [`admit`], [`retire`], [`change_token`], [`set_setting`], [`set_placement`], [`collect`],
 //!   [`expire`], [`authorities`], [`client_key`], [`login`], [`subscription`]: one kind of command each, or several about the same rows
 //! - [`mount`]: sessions, leases and fencing; [`move_folder`]; [`revision`]: patches and POSIX metadata; [`references`]: those to chunks
-//! - [`save`]: marks the records with which a save ends
+//! - [`save`]: marks the records with which a save ends; [`links`]: lets the link to a file sleep while the file is gone
 //! - [`note`]: records which requester changed keys, machines, settings, hooks, mirrors or the token
 //! - [`raise`]: an entry that raises the cluster's level
 //! - [`overwrite`]: steps that put, commit, copy and remove share; [`history`]: what becomes of the records that they end
@@ -29,6 +29,7 @@ pub(super) mod draft;
 mod expire;
 mod group;
 mod history;
+mod links;
 mod login;
 mod mount;
 mod move_folder;

@@ -12,7 +12,7 @@ use prost::Message;
 use super::draft::Draft;
 use super::history::{lock, retain, timeline, versions};
 pub(super) use super::references::release;
-use super::{CommandContext, mount, references, save};
+use super::{CommandContext, links, mount, references, save};
 use crate::catalogue::applied::Applied;
 use crate::catalogue::past::recent::Ended;
 use crate::catalogue::rows::file;
@@ -80,6 +80,7 @@ pub(super) fn write(
     };
     // The new record comes first, so that a chunk named by both always has a reference.
     store(draft, name, old, &record)?;
+    links::note_stored(draft, context, name, old, &record)?;
     end(draft, context, history, name, old, EndingKind::Replaced)?;
     let v1::FileRecord { version, modified_ms, .. } = record;
     Ok(match bucket.versioning() {
@@ -131,6 +132,7 @@ pub(super) fn remove(
         Some(old) => {
             remember(draft, name, old);
             forget(draft, name, old)?;
+            links::note_vacated(draft, context, name, old)?;
         }
         None if versioning == Versioning::Off => return Ok(Applied::NotFound),
         None => {}

@@ -13,7 +13,7 @@ use super::lock::{self, Allowed};
 use super::{retain, timeline};
 use crate::catalogue::applied::Applied;
 use crate::catalogue::apply::draft::Draft;
-use crate::catalogue::apply::{CommandContext, overwrite, references, save};
+use crate::catalogue::apply::{CommandContext, links, overwrite, references, save};
 use crate::catalogue::rows::noncurrent::{self, Noncurrent, Version};
 use crate::catalogue::rows::old;
 use crate::kv::backend::BackendError;
@@ -140,7 +140,9 @@ pub(super) fn uncover(
 ) -> Result<(), BackendError> {
     let next = noncurrent::newest(&draft.txn, name, first_written, 1)?.pop();
     let Some((version, row)) = next.and_then(|row| Some((row.version?, row))) else {
-        return ended.map_or(Ok(()), |ended| overwrite::forget(draft, name, ended));
+        let Some(ended) = ended else { return Ok(()) };
+        overwrite::forget(draft, name, ended)?;
+        return links::note_vacated(draft, context, name, ended);
     };
     let uncovered = old::get(&draft.txn, name, version)?.record;
     let record = v1::FileRecord {
@@ -153,6 +155,7 @@ pub(super) fn uncover(
         ..save::finished(references::copy(&uncovered))
     };
     overwrite::store(draft, name, ended, &record)?;
+    links::note_stored(draft, context, name, ended, &record)?;
     remove_noncurrent(draft, name, &row)
 }
 
