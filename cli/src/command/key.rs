@@ -241,7 +241,7 @@ fn lines(key: &KeyInfo) -> Vec<Vec<String>> {
 /// A scope, and why the right is of no use now.
 fn marked(key: &KeyInfo, scope: &String) -> String {
     if key.asleep.contains(scope) {
-        format!("{scope} (asleep: its file is gone)")
+        format!("{scope} (asleep)")
     } else if key.gone.contains(scope) {
         format!("{scope} (not there)")
     } else {

@@ -35,7 +35,7 @@ export function show(main) {
 /** What a key may do, in words. What it owns it may also read and write. */
 function rights(key) {
   const places = (right) => (key[right] ?? []).filter((place) => right === 'own' || !key.own.includes(place));
-  const mark = (place) => (key.asleep.includes(place) && ' (asleep: its file is gone)') || (key.gone.includes(place) && ' (not there)') || '';
+  const mark = (place) => (key.asleep.includes(place) && ' (asleep)') || (key.gone.includes(place) && ' (not there)') || '';
   const named = (place) => (place === '/' ? 'everything' : place + mark(place));
   return RIGHTS.filter(([right]) => places(right).length).map(([right]) => `${right}s ${places(right).map(named).join(', ')}`).join(' · ') || 'may do nothing';
 }

@@ -6,11 +6,14 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use data_encoding::BASE64;
+use gossamer_client::mount::{Marking, Marks};
 use gossamer_client::{Client, PutOptions};
+use gossamer_proto::v1::SaveState;
 use gossamer_proto::webhook;
 use serde_json::Value;
 
 use crate::cluster::{Cluster, Who, wait};
+use crate::volumes::{append, edit, mount};
 use receiver::{Post, Receiver};
 
 /// Files that are written in each part of a scenario.
@@ -177,6 +180,40 @@ fn lists_and_ends() {
         ["hooked/a", "hooked/c", "hooked/d"].iter().all(|name| all.iter().any(|it| it == name)).then_some(())
     });
     assert!(!listed("one").unwrap().contains(&"hooked/d".to_owned()));
+}
+
+/// With `--saves`, a hook gets a file when its mount has finished it, and no folders. Others get its steps, and not that mark.
+#[test]
+fn only_saves() {
+    let (cluster, receiver) = (start(1), Receiver::new(&[]));
+    receiver.begin();
+    for (path, options) in [("saves", &["--saves"][..]), ("changes", &[])] {
+        let url = format!("http://{}/{path}", receiver.addr);
+        cluster.run(&[&["hook", "add", "hooked/", &url][..], options].concat()).ok();
+    }
+    assert_eq!(cluster.run(&["hook", "ls", "--json"]).ok().json()[0]["saves"], true);
+    tokio::runtime::Runtime::new().unwrap().block_on(async {
+        let (volume, session) = mount(&cluster, "hooked/").await;
+        session.create("hooked/folder/", &edit(&volume, b"")).await.unwrap();
+        let writing = Marking::new(session.clone(), Marks::of_new(SaveState::Unfinished));
+        let empty = writing.create("hooked/a", &edit(&volume, b"")).await.unwrap();
+        let whole = writing.write(&empty, &append(&empty, b"whole")).await.unwrap();
+        Marking::finish(&session, "hooked/a".to_owned(), whole.entry().version).await.unwrap();
+        session.remove("hooked/a").await.unwrap();
+    });
+    let posted = |path: &str| {
+        let posts = receiver.posts().into_iter().filter(|post| post.request_line.ends_with(path));
+        let shown = |event: Value| {
+            format!("{} {} {}", event["change"].as_str().unwrap(), event["size"], event["unfinished"])
+        };
+        let all: Vec<_> = posts.flat_map(|post| post.json()).map(shown).collect();
+        all.last()?.starts_with("removed").then_some(all)
+    };
+    assert_eq!(wait("the saves", || posted("saves")), ["saved 5 null", "removed null null"]);
+    assert_eq!(
+        wait("the changes", || posted("changes")),
+        ["created null null", "created 0 true", "replaced 5 true", "removed null null"]
+    );
 }
 
 /// If the next leader begins a list again, its posts have new ids. Otherwise a receiver that skips known ids could forget everything, and

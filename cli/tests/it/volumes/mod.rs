@@ -10,13 +10,13 @@ use gossamer_client::mount::{Edit, File, Metadata, Session, Volume};
 use crate::cluster::Cluster;
 
 /// A volume with an empty cache, and its session.
-async fn mount(cluster: &Cluster, folder: &str) -> (Volume, Session) {
+pub(crate) async fn mount(cluster: &Cluster, folder: &str) -> (Volume, Session) {
     let volume = Volume::open(&cluster.client(), folder, 64 << 20).await.unwrap();
     let session = volume.begin("attic", "/mnt").await.unwrap();
     (volume, session)
 }
 
-fn edit(volume: &Volume, content: &[u8]) -> Edit {
+pub(crate) fn edit(volume: &Volume, content: &[u8]) -> Edit {
     let time = Modified { seconds: 5, nanos: 6 };
     let metadata = Metadata {
         inode: volume.new_inode(),
@@ -29,7 +29,7 @@ fn edit(volume: &Volume, content: &[u8]) -> Edit {
     Edit { size: content.len() as u64, ranges: [(0, content.to_vec().into())].into(), ..Edit::new(metadata) }
 }
 
-fn append(file: &File, content: &[u8]) -> Edit {
+pub(crate) fn append(file: &File, content: &[u8]) -> Edit {
     let end = file.entry().size;
     Edit {
         size: end + content.len() as u64,

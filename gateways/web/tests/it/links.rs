@@ -32,3 +32,42 @@ async fn a_folder_and_nothing_else() {
     assert_eq!((shown.status, shown.header("content-type")), (401, "text/html; charset=utf-8"));
     assert_eq!(friend.get("/files/photos/secret").await.json()["kind"], "signed_out");
 }
+
+/// The link to a deleted file shows no other document. Once it is granted another name, its old addresses lead there.
+#[tokio::test(flavor = "multi_thread")]
+async fn names_change() {
+    let cluster = Cluster::start().await;
+    let owner = Browser::signed_in(cluster.pages[0], &cluster.token.to_string()).await;
+    let store = async |name: &str, content: &'static str| {
+        assert_eq!(owner.send("PUT", &format!("/files/{name}"), content).await.status, 200);
+    };
+    let make = async |name: &str| {
+        let made = owner.send("POST", "/api/links", json!({ "name": name }).to_string()).await.json();
+        ["url", "key"].map(|field| made[field].as_str().unwrap().to_owned())
+    };
+    let take_along = async |key: &str, from: &str, to: &str| {
+        let change = json!({ "grant": { "read": [to] }, "revoke": [from] }).to_string();
+        assert_eq!(owner.send("PATCH", &format!("/api/keys/{key}"), change).await.status, 204);
+    };
+    store("office/in/scan", "recipe").await;
+    let ([file, file_key], [folder, folder_key]) = (make("office/in/scan").await, make("office/in/").await);
+    let delete = json!({ "names": ["office/in/scan"] }).to_string();
+    assert_eq!(owner.send("POST", "/api/delete", delete).await.json()["removed"], 1);
+    let links = owner.get("/api/links").await.json();
+    assert_eq!(
+        [&links[0]["asleep"], &links[0]["gone"], &links[1]["asleep"], &links[1]["gone"]],
+        [true, false, false, true]
+    );
+
+    let friend = Browser::new(cluster.pages[0]);
+    store("office/in/scan", "tax return").await;
+    assert_eq!(friend.get(&file).await.status, 404);
+    store("office/in/scan", "recipe").await;
+    assert_eq!(friend.get(&file).await.body, "recipe");
+
+    take_along(&file_key, "office/in/scan", "office/a b").await;
+    take_along(&folder_key, "office/in/", "office/2026/in/").await;
+    assert_eq!(friend.get(&format!("{file}?save=1")).await.header("location"), "../../office/a%20b?save=1");
+    assert_eq!(friend.get(&format!("{folder}x/y")).await.header("location"), "../../../office/2026/in/x/y");
+    assert_eq!(friend.get(&file.replace("scan", "other")).await.status, 404);
+}

@@ -33,6 +33,12 @@ fn fencing() {
     run("fencing.py");
 }
 
+/// Undo and watchers get each save once, however a program makes it.
+#[test]
+fn saves() {
+    run("saves.py");
+}
+
 /// Random calls have the same results as on the local disk.
 #[test]
 fn like_a_disk() {

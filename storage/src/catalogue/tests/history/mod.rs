@@ -1,8 +1,10 @@
 //! Undo, snapshots, S3 versions and object locks, and what mounts add to them.
 
+mod links;
 mod locks;
 mod model;
 mod mounts;
+mod saves;
 mod undo;
 
 use std::sync::Arc;
