@@ -89,7 +89,7 @@ impl StandIn {
 
     /// `close` of a descriptor that has a duplicate, so that the file stays open.
     pub async fn close_duplicate(&self, file: &Descriptor) -> Result<()> {
-        self.fs.close(file.handle, LockOwner::Fcntl(CALLER.into())).await
+        self.fs.close(file.handle, LockOwner::Fcntl(CALLER.into()), CALLER).await
     }
 
     /// `close` of the last descriptor.
@@ -165,7 +165,7 @@ impl StandIn {
     async fn create(&self, path: &str) -> Result<Descriptor> {
         let name = self.find_name(path).await?;
         let new = self.describe_new(FileType::RegularFile);
-        let (made, handle) = self.fs.create(name, new, Purpose::Write).await?;
+        let (made, handle) = self.fs.create(name, new, Purpose::Write, CALLER).await?;
         Ok(Descriptor { node: made.id, handle })
     }
 
