@@ -149,7 +149,7 @@ fn grants_are_bounded() {
     // Two grants fewer than the limit. They are written as rows, because it would take long to grant them one after the other.
     let rows = (2..GRANTS).map(|number| {
         let key = client_key::grant_key(100 + number as u64 % 64, &format!("trips/{number}"));
-        (key, Some(client_key::grant(Rights::READ)))
+        (key, Some(client_key::grant(Rights::READ, None)))
     });
     store.backend.write(rows.collect()).unwrap();
     let mut store = Store { catalogue: fake::catalogue(&store.backend).0, ..store };
