@@ -6,6 +6,8 @@ use std::io;
 use gossamer_storage::extents::ChunkError;
 use gossamer_storage::kv::backend::BackendError;
 
+use crate::format::BackupId;
+
 /// A file of the target that is missing, or not as it was written.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 #[error("{file} {what}")]
@@ -40,7 +42,10 @@ pub enum Error {
         "the target has no backups and no file `owner`: its disk is not mounted, or it is the wrong folder"
     )]
     Unmounted,
-    #[error("the target has no backups and no file `owner`: it was emptied, or it is the wrong address")]
+    #[error(
+        "the target has no backups and no file `owner`: it is the wrong address, or it was emptied (in a bucket with \
+         versioning, removing the delete markers undoes that)"
+    )]
     Emptied,
     #[error("the target's bucket does not exist")]
     NoBucket,
@@ -52,8 +57,10 @@ pub enum Error {
     Forbidden,
     #[error("the target refuses the credentials ({0})")]
     Credentials(String),
-    #[error("the target denies access: the credentials lack a right there, or are read-only")]
-    Denied,
+    #[error("the target denies access: {0}")]
+    Denied(String),
+    #[error("the provider has archived {0}, which cannot be read until it is restored there")]
+    Archived(String),
     #[error("the target is too slow: it has not answered for {0} s")]
     Silent(u64),
     #[error("the target cannot be reached: {0}")]
@@ -64,6 +71,12 @@ pub enum Error {
     OtherCluster(String),
     #[error("another backup job has taken over the target")]
     OtherJob,
+    #[error("the disk was swapped meanwhile")]
+    Swapped,
+    #[error("the target's file {0}")]
+    OwnerLost(Damage),
+    #[error("the target is stored in this cluster itself, and would be lost with it")]
+    InsideCluster,
     #[error("the target has a file `owner` that is not of a backup; choose an empty folder")]
     Foreign,
     #[error("wrong key: the backups of this target were made with another one")]
@@ -72,6 +85,18 @@ pub enum Error {
     Newer,
     #[error("the target has no complete backup yet")]
     NoBackup,
+    #[error("the target has no backup {0}")]
+    NoSuchBackup(BackupId),
+    #[error("the oldest backup is {0}")]
+    TooEarly(BackupId),
+    #[error("{unreadable} may be the newest backup, but {cause}")]
+    NewestUnknown { unreadable: BackupId, cause: String },
+    #[error(
+        "both copies of the manifest {0} are damaged; deleting backups/{0} and spare/{0} in the target gives it up"
+    )]
+    ManifestLost(BackupId),
+    #[error("the newest backup lacks files, of which older ones may have the only copy")]
+    Incomplete,
     #[error("the backup was removed while it was read")]
     Removed,
     #[error(transparent)]

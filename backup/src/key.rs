@@ -64,6 +64,12 @@ impl Key {
     }
 }
 
+impl PartialEq for Key {
+    fn eq(&self, other: &Key) -> bool {
+        self.fingerprint() == other.fingerprint()
+    }
+}
+
 impl From<Key> for String {
     fn from(key: Key) -> String {
         key.0.to_string().expose_secret().to_owned()

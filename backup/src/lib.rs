@@ -2,8 +2,9 @@
 //!
 //! # Layout
 //! - [`target`]: a folder or an S3 store; [`format`](mod@format): the files in it; [`Key`]: their encryption
-//! - [`Repository`]: a target together with its key
-//! - [`save`]: makes a backup from the stores of a node, and removes old ones by their [`Retention`]
+//! - [`Repository`]: a target together with its key; [`History`]: its backups, in the order in which they were written
+//! - [`Policy`]: when a job runs, and which backups its [`Retention`] keeps
+//! - [`save`]: makes a backup from the stores of a node, and removes old ones
 //! - [`Reader`]: finds rows and chunks again; [`check()`]: reads everything, and names what is damaged
 //! - [`Meter`]: progress, the limit of the rate, and cancellation; `wanted`: the chunks of a backup; `parallel`: threads
 //!
@@ -11,6 +12,7 @@
 //! - Calls block, and must not run on a worker of tokio. Only [`target::Target::open`] is `async`.
 //! - A manifest is written after its packs are durable, and a pack is removed only if no manifest lists it. No pack is ever changed.
 //! - Only the job that the file `owner` names writes backups or removes anything.
+//! - Below level 4, a target is written in format 1, unless it has a backup of format 2 already.
 //! - No chunk is passed on without a check of its hash. A target that does not answer is never taken for a damaged one.
 //!
 //! # What it does not guarantee
@@ -22,6 +24,7 @@ pub mod format;
 mod key;
 mod meter;
 mod parallel;
+mod policy;
 mod reader;
 mod repository;
 mod restore;
@@ -36,7 +39,8 @@ pub use check::{Checked, check};
 pub use error::{Damage, Error};
 pub use key::Key;
 pub use meter::Meter;
+pub use policy::{Policy, PolicyChange, TimeOfDay};
 pub use reader::{LostRecord, Reader};
-pub use repository::Repository;
+pub use repository::{Choice, History, Repository};
 pub use restore::Receiver;
-pub use retention::Retention;
+pub use retention::{Retention, RetentionChange};

@@ -55,7 +55,7 @@ impl Reader {
         let (packs, mut stored, mut damage) = (repository.packs()?, Vec::new(), BTreeSet::new());
         let mut position = 0;
         repository.each_index(&packs, |pack, index| {
-            let slots = index.map(|index| index.slots).or_else(|found| {
+            let slots = or_damage(index)?.map(|index| index.slots).or_else(|found| {
                 damage.insert((pack.id, found));
                 repository.salvage(pack.id)
             })?;

@@ -1,6 +1,7 @@
 //! Which backups stay. The rules have the meaning that they have in restic, with days in UTC.
 
 use std::collections::BTreeSet;
+use std::fmt;
 
 use gossamer_proto::date;
 use gossamer_proto::history::DAY_MS;
@@ -21,10 +22,70 @@ pub struct Retention {
     pub yearly: u32,
 }
 
+/// The rules that a person has given. The others stay as they are.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[allow(missing_docs, reason = "the fields are those of a retention")]
+pub struct RetentionChange {
+    pub last: Option<u32>,
+    pub hourly: Option<u32>,
+    pub daily: Option<u32>,
+    pub weekly: Option<u32>,
+    pub monthly: Option<u32>,
+    pub yearly: Option<u32>,
+}
+
+impl RetentionChange {
+    /// Returns the changed rules. Where nobody has chosen any yet, those that are not given are 0.
+    pub fn apply_to(self, former: Option<Retention>) -> Retention {
+        if self == RetentionChange::default() {
+            return former.unwrap_or(Retention::USUAL);
+        }
+        let former = former.filter(|former| *former != Retention::ALL).unwrap_or_default();
+        Retention {
+            last: self.last.unwrap_or(former.last),
+            hourly: self.hourly.unwrap_or(former.hourly),
+            daily: self.daily.unwrap_or(former.daily),
+            weekly: self.weekly.unwrap_or(former.weekly),
+            monthly: self.monthly.unwrap_or(former.monthly),
+            yearly: self.yearly.unwrap_or(former.yearly),
+        }
+    }
+}
+
+/// Such as `the last 24, 7 daily`.
+impl fmt::Display for Retention {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if *self == Retention::ALL {
+            return f.write_str("all");
+        }
+        write!(f, "the last {}", self.last.max(1))?;
+        let periods = [
+            (self.hourly, "hourly"),
+            (self.daily, "daily"),
+            (self.weekly, "weekly"),
+            (self.monthly, "monthly"),
+            (self.yearly, "yearly"),
+        ];
+        periods
+            .iter()
+            .filter(|(count, _)| *count > 0)
+            .try_for_each(|(count, period)| write!(f, ", {count} {period}"))
+    }
+}
+
 impl Retention {
-    /// What applies if no rule is given.
+    /// What applies to backups whose rules are not known, until a person gives some.
+    pub const ALL: Retention =
+        Retention { last: u32::MAX, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
+    /// What applies to a new target if no rule is given.
     pub const USUAL: Retention =
         Retention { last: 24, hourly: 0, daily: 7, weekly: 4, monthly: 12, yearly: 0 };
+
+    /// Whether it keeps all that `other` keeps, whichever backups there are.
+    pub fn covers(&self, other: &Retention) -> bool {
+        let counts = |it: &Retention| [it.last, it.hourly, it.daily, it.weekly, it.monthly, it.yearly];
+        counts(self).into_iter().zip(counts(other)).all(|(own, other)| own >= other)
+    }
 
     /// Returns those of the backups that any rule keeps. They are given from the oldest to the newest.
     pub(crate) fn kept(&self, backups: &[BackupId]) -> BTreeSet<BackupId> {

@@ -11,13 +11,14 @@ use gossamer_storage::position::Position;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::VERSION;
+use super::LAST_VERSION;
 use super::pack::PackId;
-use crate::{Damage, Error};
+use crate::{Damage, Error, Policy};
 
 const TIME_FORMAT: &str = "%Y%m%dT%H%M%SZ";
 
-/// The name of a backup, such as `20261229T140500Z-81233`. Backups are ordered by the log, so that no clock decides which is the newest.
+/// The name of a backup, such as `20261229T140500Z-81233`. Names are ordered by the log. Which backup is the newest, only a
+/// [`History`](crate::History) knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct BackupId {
     index: u64,
@@ -70,6 +71,12 @@ pub struct Manifest {
     pub bytes: u64,
     /// Number of records whose content the cluster had lost.
     pub lost_files: u64,
+    /// One more than that of any backup that the target had. 0 in format 1.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(crate) number: u64,
+    /// That of the job. None in format 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) policy: Option<Policy>,
     pub(crate) packs: Vec<PackId>,
     #[serde(serialize_with = "write_hashes", deserialize_with = "read_hashes")]
     pub(crate) pages: Vec<Hash>,
@@ -101,11 +108,15 @@ impl Manifest {
         // The parser's own message might quote the token.
         let damaged = |_| Damage::new(file, "it is no manifest");
         let versions: Versions = serde_json::from_slice(plain).map_err(damaged)?;
-        if versions.format > VERSION || versions.level > level::HIGHEST {
+        if versions.format > LAST_VERSION || versions.level > level::HIGHEST {
             return Err(Error::Newer);
         }
         Ok(serde_json::from_slice(plain).map_err(damaged)?)
     }
+}
+
+fn is_zero(number: &u64) -> bool {
+    *number == 0
 }
 
 fn write_token<S: Serializer>(token: &Token, to: S) -> Result<S::Ok, S::Error> {

@@ -12,8 +12,9 @@ pub mod page;
 pub use manifest::{BackupId, Manifest};
 pub use owner::Owner;
 
-/// The version of the format.
-pub(crate) const VERSION: u32 = 1;
+/// The versions of the format. The second has numbered manifests with a policy, and packs in subfolders.
+pub(crate) const FIRST_VERSION: u32 = 1;
+pub(crate) const LAST_VERSION: u32 = 2;
 
 /// The folders with the two copies of each manifest.
 pub(crate) const MANIFESTS: [&str; 2] = ["backups", "spare"];
@@ -21,5 +22,11 @@ pub(crate) const MANIFESTS: [&str; 2] = ["backups", "spare"];
 pub(crate) const PACKS: &str = "packs";
 /// The folder with an empty file for each pack that was found damaged.
 pub(crate) const DAMAGED: &str = "damaged";
-/// All folders of a target.
-pub const FOLDERS: [&str; 4] = [MANIFESTS[0], MANIFESTS[1], PACKS, DAMAGED];
+/// The folders that every target has.
+pub(crate) const FOLDERS: [&str; 4] = [MANIFESTS[0], MANIFESTS[1], PACKS, DAMAGED];
+
+/// Returns the paths of all folders that a target can have, each after the one that contains it.
+pub fn list_folders() -> impl Iterator<Item = String> {
+    let nested = (0..=u8::MAX).map(|first| format!("{PACKS}/2/{first:02x}"));
+    FOLDERS.map(str::to_owned).into_iter().chain([format!("{PACKS}/2")]).chain(nested)
+}

@@ -5,7 +5,7 @@ use gossamer_proto::hex;
 use gossamer_proto::token::Token;
 use serde::{Deserialize, Serialize};
 
-use super::VERSION;
+use super::FIRST_VERSION;
 use crate::Key;
 
 /// Whose backups a target has.
@@ -17,6 +17,9 @@ pub struct Owner {
     /// The id of the job that may write there, in hexadecimal.
     pub job: String,
     pub(crate) key_fingerprint: String,
+    /// Tells apart the disks that take turns in one job: random for each but the first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) disk: Option<String>,
 }
 
 impl Owner {
@@ -26,7 +29,24 @@ impl Owner {
     /// The owner for a job of the cluster with this token.
     pub fn new(token: &Token, job: &[u8], key: &Key) -> Self {
         let (cluster, cluster_id) = (token.name().to_owned(), hex(token.cluster()));
-        Owner { format: VERSION, cluster, cluster_id, job: hex(job), key_fingerprint: key.fingerprint() }
+        Owner {
+            format: FIRST_VERSION,
+            cluster,
+            cluster_id,
+            job: hex(job),
+            key_fingerprint: key.fingerprint(),
+            disk: None,
+        }
+    }
+
+    /// The same owner for a further disk, with a random id.
+    pub fn on_disk(self, id: &[u8]) -> Self {
+        Owner { disk: Some(hex(id)), ..self }
+    }
+
+    /// Whether both name the same job and key, on whichever disk.
+    pub fn is_same_job(&self, other: &Owner) -> bool {
+        *self == Owner { disk: self.disk.clone(), ..other.clone() }
     }
 
     /// Returns a line of JSON and a line with its hash, so that damage is not taken for another owner.

@@ -37,20 +37,32 @@ impl PackKind {
     }
 }
 
-/// The name of a pack: its kind, and a random number.
+/// Where in `packs/` a pack lies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Layout {
+    /// Right there, as in format 1. On FAT32, a folder is full with 6,553 packs.
+    Flat,
+    /// In `2/XX/`, by the first digits of its number. The one short name `2` still fits into a folder that is full.
+    Nested,
+}
+
+/// The path of a pack within `packs/`, without its ending: its kind, and a random number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "&str", into = "String")]
 pub struct PackId {
     pub(crate) kind: PackKind,
     pub(crate) number: u128,
+    pub(crate) layout: Layout,
 }
 
 impl PackId {
     /// Reads exactly what [`fmt::Display`] writes.
     pub fn parse(text: &str) -> Option<Self> {
-        let (name, number) = text.split_once('-')?;
-        let kind = PackKind::ALL.into_iter().find(|kind| kind.name() == name)?;
-        Some(PackId { kind, number: u128::from_str_radix(number, 16).ok()? })
+        let (layout, name) =
+            text.rsplit_once('/').map_or((Layout::Flat, text), |(_, name)| (Layout::Nested, name));
+        let (kind, number) = name.split_once('-')?;
+        let kind = PackKind::ALL.into_iter().find(|known| known.name() == kind)?;
+        Some(PackId { kind, number: u128::from_str_radix(number, 16).ok()?, layout })
             .filter(|id| id.to_string() == text)
     }
 
@@ -62,13 +74,21 @@ impl PackId {
         format!("{PACKS}/{self}.index")
     }
 
+    /// The name of its mark, which is in no subfolder.
+    pub(crate) fn mark(self) -> PackId {
+        PackId { layout: Layout::Flat, ..self }
+    }
+
     pub(crate) fn mark_file(self) -> String {
-        format!("{DAMAGED}/{self}")
+        format!("{DAMAGED}/{}", self.mark())
     }
 }
 
 impl fmt::Display for PackId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.layout == Layout::Nested {
+            write!(f, "2/{:02x}/", self.number.to_be_bytes()[0])?;
+        }
         write!(f, "{}-{:032x}", self.kind.name(), self.number)
     }
 }

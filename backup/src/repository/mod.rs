@@ -1,17 +1,20 @@
 //! A target together with its key: its owner and its manifests.
 //!
 //! # Layout
+//! - [`History`]: orders the backups
 //! - `packs`: lists, verifies and marks packs; `window`: reads a part of one
 
+mod history;
 mod packs;
 mod window;
 
 use std::collections::BTreeSet;
 
+pub use history::{Choice, History};
 pub(crate) use packs::Pack;
 
 use crate::error::or_damage;
-use crate::format::{BackupId, MANIFESTS, Manifest, Owner, VERSION};
+use crate::format::{BackupId, LAST_VERSION, MANIFESTS, Manifest, Owner};
 use crate::target::Target;
 use crate::{Damage, Error, Key};
 
@@ -34,13 +37,18 @@ impl Repository {
 
     /// Returns all backups, the oldest first. Fails if this is no target, or the key is wrong.
     pub fn backups(&self) -> Result<Vec<BackupId>, Error> {
+        Ok(self.history()?.ids())
+    }
+
+    /// Reads all manifests. Fails if this is no target, or the key is wrong.
+    pub fn history(&self) -> Result<History, Error> {
         let (owner, all) = (or_damage(self.owner())?, self.list_backups()?);
         let is_right = match owner {
             Ok(owner) => owner.key_fingerprint == self.key.fingerprint(),
             Err(_) if all.is_empty() => return Err(self.target.absent()),
             Err(_) => self.newest_readable(&all)?.is_some(),
         };
-        if is_right { Ok(all) } else { Err(Error::WrongKey) }
+        if is_right { History::read(self) } else { Err(Error::WrongKey) }
     }
 
     /// Reads a manifest from the first of its copies that is whole.
@@ -71,29 +79,42 @@ impl Repository {
         Ok(Some(owner))
     }
 
+    /// Reads all manifests of a target that may be new, once [`Repository::predecessor`] has checked the key.
+    pub fn inherited_history(&self) -> Result<History, Error> {
+        History::read(self)
+    }
+
+    /// Takes back a claim on a target that turns out to be unfit, unless it has backups.
+    pub fn release(&self) -> Result<(), Error> {
+        if self.list_backups()?.is_empty() { self.target.remove(Owner::FILE) } else { Ok(()) }
+    }
+
     /// Gives the target to a job, once [`Repository::predecessor`] has allowed that.
     pub fn claim(&self, owner: &Owner) -> Result<(), Error> {
         self.target.create()?;
         self.target.put(Owner::FILE, owner.encode()).map(drop)
     }
 
-    /// Fails unless the target is there, and belongs to this job.
-    pub(crate) fn check_owner(&self, own: &Owner) -> Result<(), Error> {
+    /// Returns the owner on the present disk. Fails unless the target is there, and belongs to this job.
+    pub(crate) fn check_owner(&self, own: &Owner) -> Result<Owner, Error> {
         match or_damage(self.owner())? {
-            Ok(owner) if owner == *own => Ok(()),
+            Ok(owner) if owner.is_same_job(own) => Ok(owner),
             Ok(owner) if owner.cluster_id == own.cluster_id => Err(Error::OtherJob),
             Ok(owner) => Err(Error::OtherCluster(owner.cluster)),
             Err(_) if self.list_backups()?.is_empty() => Err(self.target.absent()),
-            Err(damage) => Err(Error::Target(format!(
-                "its file {damage}; remove the job, and add it again with its key"
-            ))),
+            Err(damage) => Err(Error::OwnerLost(damage)),
         }
+    }
+
+    /// Fails unless the target is still on the disk on which [`Repository::check_owner`] has found this owner.
+    pub(crate) fn check_same_disk(&self, found: &Owner) -> Result<(), Error> {
+        if self.check_owner(found)? == *found { Ok(()) } else { Err(Error::Swapped) }
     }
 
     pub(crate) fn owner(&self) -> Result<Owner, Error> {
         let owner = Owner::decode(&self.target.get(Owner::FILE, None)?);
         let owner = owner.ok_or_else(|| Damage::new(Owner::FILE, "it does not match its hash"))?;
-        if owner.format > VERSION { Err(Error::Newer) } else { Ok(owner) }
+        if owner.format > LAST_VERSION { Err(Error::Newer) } else { Ok(owner) }
     }
 
     pub(crate) fn list_backups(&self) -> Result<Vec<BackupId>, Error> {
@@ -104,7 +125,7 @@ impl Repository {
         Ok(all.into_iter().collect())
     }
 
-    pub(crate) fn newest_readable(&self, all: &[BackupId]) -> Result<Option<Manifest>, Error> {
+    fn newest_readable(&self, all: &[BackupId]) -> Result<Option<Manifest>, Error> {
         all.iter().rev().find_map(|id| or_damage(self.manifest(*id)).map(Result::ok).transpose()).transpose()
     }
 

@@ -27,21 +27,24 @@ impl Repository {
         let marked: BTreeSet<_> = marks.iter().filter_map(|(name, _)| PackId::parse(name)).collect();
         let pack = |(name, file_bytes): (String, u64)| {
             let id = PackId::parse(name.strip_suffix(".tar")?)?;
-            Some(Pack { id, file_bytes, is_marked: marked.contains(&id) })
+            Some(Pack { id, file_bytes, is_marked: marked.contains(&id.mark()) })
         };
         let mut packs: Vec<_> = files.into_iter().filter_map(pack).collect();
         packs.sort_unstable_by_key(|pack| pack.id);
         Ok(packs)
     }
 
-    /// Passes on the index of each pack, in their order.
+    /// Passes on the index of each pack, in their order, or that it is damaged or archived.
     pub(crate) fn each_index(
         &self,
         packs: &[Pack],
-        mut each: impl FnMut(&Pack, Result<Index, Damage>) -> Result<(), Error>,
+        mut each: impl FnMut(&Pack, Result<Index, Error>) -> Result<(), Error>,
     ) -> Result<(), Error> {
         for batch in packs.chunks(BATCH_INDEXES) {
-            let indexes = parallel::map(batch, REQUEST_THREADS, |pack| or_damage(self.index(pack.id)))?;
+            let indexes = parallel::map(batch, REQUEST_THREADS, |pack| match self.index(pack.id) {
+                unreadable @ Err(Error::Damaged(_) | Error::Archived(_)) => Ok(unreadable),
+                other => other.map(Ok),
+            })?;
             batch.iter().zip(indexes).try_for_each(|(pack, index)| each(pack, index))?;
         }
         Ok(())

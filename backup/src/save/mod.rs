@@ -2,12 +2,14 @@
 //!
 //! # How the data flows
 //! - [`Source`] holds the chunks of a node, and `spool` writes its frozen rows to a temporary file
+//! - `inside` refuses a target that the cluster itself stores
 //! - `reuse` finds what the packs of the target have already; the rest is written as new packs, and then the manifest
-//! - `prune` removes surplus backups, and the packs that only they needed
+//! - [`Pruning`] removes surplus backups, and the packs that only they needed
 //!
 //! # Invariants
 //! - A run keeps no state but the target itself. So an interrupted one is resumed by the next, which finds its packs.
 
+mod inside;
 mod prune;
 mod reuse;
 mod source;
@@ -18,22 +20,30 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 use gossamer_proto::hash::Hash;
+use gossamer_proto::level;
 use gossamer_proto::name::{self, internal};
 use gossamer_proto::token::Token;
 use gossamer_world::Random;
 use gossamer_world::random::Kernel;
+pub use prune::Pruning;
 pub use source::Source;
 
-use self::reuse::Stock;
+use self::inside::Suspects;
+use self::reuse::{Sample, Stock};
 use self::spool::Spool;
-use crate::format::pack::{PACK_BYTES, PackId, PackKind, PackWriter, span};
-use crate::format::{MANIFESTS, Manifest, Owner, VERSION};
+use crate::format::pack::{Layout, PACK_BYTES, PackId, PackKind, PackWriter, span};
+use crate::format::{BackupId, FIRST_VERSION, LAST_VERSION, MANIFESTS, Manifest, Owner};
 use crate::wanted::{Want, Wanted, each_chunk};
-use crate::{Error, Repository, Retention, parallel};
+use crate::{Error, History, Policy, Repository, parallel};
+
+/// The beginning of 2026. No program made backups before that, so an earlier date is that of a clock that was never set.
+const EARLIEST_DATE_MS: u64 = 1_767_225_600_000;
 
 /// What a run needs besides its source and its target.
 pub struct Run {
-    /// The id of the job.
+    /// The name of the job, for advice.
+    pub name: String,
+    /// Its id.
     pub job: Bytes,
     /// The token of the cluster.
     pub token: Token,
@@ -41,8 +51,10 @@ pub struct Run {
     pub epoch: u64,
     /// A time at which the source was up to date.
     pub unix_ms: u64,
-    /// Which backups stay.
-    pub retention: Retention,
+    /// When the job last ran, with or without success.
+    pub previous_ms: Option<u64>,
+    /// Returns the policy of the job as it is now. A person may change it while a run takes days.
+    pub read_policy: Box<dyn Fn() -> Result<Policy, Error> + Send>,
     /// A path for a temporary file, with about 150 bytes for each stored file.
     pub spool: PathBuf,
 }
@@ -58,8 +70,8 @@ pub struct Saved {
 }
 
 /// New packs.
-#[derive(Default)]
 struct Written {
+    layout: Layout,
     packs: Vec<PackId>,
     bytes: u64,
 }
@@ -68,19 +80,30 @@ impl Run {
     /// Makes a backup of the source as it is now.
     pub fn save(&self, source: &Source, repository: &Repository) -> Result<Saved, Error> {
         let (owner, meter) = (Owner::new(&self.token, &self.job, &repository.key), &repository.target.meter);
-        repository.check_owner(&owner)?;
+        let owner = repository.check_owner(&owner)?;
         let hold = source.hold()?;
         let spool = Spool::write(source, &self.spool, meter)?;
         let read = |hash| source.chunk(hash, meter);
-        let (mut manifest, content) = self.survey(&spool, read)?;
+        let mut suspects = Suspects::of(&owner);
+        let (mut manifest, content) = self.survey(&spool, &mut suspects, read)?;
+        suspects.clear(source, repository)?;
 
-        let mut stock = Stock::take(repository)?;
+        let history = History::read(repository)?;
+        let last_number = history.find_last_number()?;
+        // A cluster that was restored from an older backup may be below that level. Without a number, its backups would count as older.
+        let is_numbered = spool.state.level >= level::NUMBERED_BACKUPS || last_number > 0;
+        let mut stock = Stock::take(repository, &history)?;
+        stock.read_back(Sample {
+            percent_per_day: (self.read_policy)()?.read_back_percent,
+            elapsed_ms: self.unix_ms.abs_diff(self.previous_ms.unwrap_or(0)),
+        })?;
         let content = stock.lacking(PackKind::Content, content)?;
         let rows = stock.lacking(PackKind::Rows, spool.wanted())?;
         let spare_rows = stock.lacking(PackKind::SpareRows, spool.wanted())?;
         meter.begin([&content, &rows, &spare_rows].into_iter().flatten().map(|want| span(want.length)).sum());
 
-        let mut written = Written { packs: stock.reused.clone(), ..Written::default() };
+        let layout = if is_numbered { Layout::Nested } else { Layout::Flat };
+        let mut written = Written { layout, packs: stock.reused.clone(), bytes: 0 };
         let packed =
             written.add(repository, PackKind::Content, &content, |want| read(want.hash)).and_then(|()| {
                 written.add(repository, PackKind::Rows, &rows, |page| spool.page(page).map(Some))?;
@@ -88,7 +111,7 @@ impl Run {
             });
         if let Err(Error::Full) = packed {
             // The packs of this run would keep the target full, even for a smaller backup. And the retention may be shorter by now.
-            let _ = prune::prune(repository, &owner, &self.retention, None);
+            let _ = self.prune(repository, &owner, None);
         }
         packed?;
         let lost = source.lost().clone();
@@ -96,28 +119,56 @@ impl Run {
         manifest.packs = written.packs;
         drop((hold, spool, content));
 
-        repository.check_owner(&owner)?;
+        if is_numbered {
+            manifest.format = LAST_VERSION;
+            manifest.number = last_number.saturating_add(1);
+            manifest.policy = Some((self.read_policy)()?);
+        }
+        repository.check_same_disk(&owner)?;
         let mut written_bytes = written.bytes;
         for folder in MANIFESTS {
             written_bytes += repository.put_manifest(folder, &manifest)?;
         }
-        let mut warnings = Vec::from_iter(stock.warning());
+        let (name, mut warnings) = (&self.name, Vec::new());
         if let lost @ 1.. = manifest.lost_files {
-            warnings.push(format!("files that no node has were left out ({lost}), so all older backups stay; `gossamer backup check` names them"));
-        } else if let Err(error) = prune::prune(repository, &owner, &self.retention, Some(manifest.id())) {
+            warnings.push(format!(
+                "files that no node has were left out ({lost}), so all older backups stay; `gossamer backup refill {name}` brings them \
+                 back, or `gossamer verify --drop-lost` gives them up; then `gossamer backup run {name}`"
+            ));
+        } else if let Err(error) = self.prune(repository, &owner, Some(manifest.id())) {
             warnings.push(format!("old backups were not removed: {error}"));
         }
+        if let Some(ahead) =
+            history.find_last_readable().filter(|other| !is_numbered && *other > manifest.id())
+        {
+            warnings.push(format!(
+                "{ahead}, of a restored cluster, counts as the newest backup until the first run at level 4: \
+                 `gossamer config set level now`, or restore with --at"
+            ));
+        }
+        if self.unix_ms < EARLIEST_DATE_MS {
+            warnings.push(format!(
+                "the backup is dated before 2026: set the clock of the job's machine, and `gossamer backup run {name}`"
+            ));
+        }
+        warnings.extend(stock.warnings(name));
         Ok(Saved { manifest, written_bytes, warnings })
+    }
+
+    fn prune(&self, repository: &Repository, owner: &Owner, made: Option<BackupId>) -> Result<u64, Error> {
+        Pruning::plan_on_disk(repository, owner.clone(), &(self.read_policy)()?.retention, made)?.execute()
     }
 
     /// Returns the manifest, still without packs, and the chunks of all records.
     fn survey(
         &self,
         spool: &Spool,
+        suspects: &mut Suspects,
         read: impl Fn(Hash) -> Result<Option<Bytes>, Error>,
     ) -> Result<(Manifest, Wanted), Error> {
         let (mut files, mut bytes, mut content) = (0, 0, Wanted::default());
         spool.each_record(|saved| {
+            suspects.examine(&saved);
             if saved.is_current && !name::is_folder(&saved.name) && !internal::is_internal(&saved.name) {
                 files += 1;
                 bytes += saved.record.size;
@@ -125,7 +176,7 @@ impl Run {
             each_chunk(&saved.record, &read, |want| content.add(want))
         })?;
         let manifest = Manifest {
-            format: VERSION,
+            format: FIRST_VERSION,
             level: spool.state.level,
             token: self.token.clone(),
             epoch: self.epoch,
@@ -136,6 +187,8 @@ impl Run {
             files,
             bytes,
             lost_files: 0,
+            number: 0,
+            policy: None,
             packs: Vec::new(),
             pages: spool.pages.iter().map(|page| page.hash).collect(),
         };
@@ -160,21 +213,24 @@ impl Written {
         let packs: Vec<&[Want]> = wanted.split_inclusive(ends_pack).collect();
         // Under a limit, more threads would only leave more unfinished packs to an interruption.
         let threads = if repository.target.meter.is_limited() { 2 } else { parallel::pack_threads() };
-        for one in parallel::map(&packs, threads, |wanted| write_pack(repository, kind, wanted, &read))? {
-            self.packs.extend(one.packs);
-            self.bytes += one.bytes;
+        let draw_id = || PackId { kind, number: u128::from_be_bytes(Kernel.id()), layout: self.layout };
+        let written =
+            parallel::map(&packs, threads, |wanted| write_pack(repository, draw_id(), wanted, &read))?;
+        for (id, bytes) in written.into_iter().flatten() {
+            self.packs.push(id);
+            self.bytes += bytes;
         }
         Ok(())
     }
 }
 
+/// Returns the pack with the bytes that were written, unless all of its chunks are lost.
 fn write_pack(
     Repository { target, key }: &Repository,
-    kind: PackKind,
+    id: PackId,
     wanted: &[Want],
     read: impl Fn(&Want) -> Result<Option<Bytes>, Error>,
-) -> Result<Written, Error> {
-    let id = PackId { kind, number: u128::from_be_bytes(Kernel.id()) };
+) -> Result<Option<(PackId, u64)>, Error> {
     let mut pack = PackWriter::new(key, id, wanted.iter().map(|want| span(want.length)).sum())?;
     for want in wanted {
         if let Some(chunk) = read(want)? {
@@ -183,11 +239,11 @@ fn write_pack(
     }
     let (file, index) = pack.finish()?;
     if index.slots.is_empty() {
-        return Ok(Written::default());
+        return Ok(None);
     }
     let bytes =
         target.put(&id.tar_file(), file)? + target.put(&id.index_file(), key.encrypt(&index.encode())?)?;
-    Ok(Written { packs: vec![id], bytes })
+    Ok(Some((id, bytes)))
 }
 
 /// Logs the records that have one of these chunks, and returns their number.

@@ -12,6 +12,10 @@ use super::{MAX_FILE_BYTES, PART_SUFFIX, Store};
 use crate::format::{FOLDERS, Owner, PACKS};
 use crate::{Damage, Error, Meter};
 
+/// Packs lie below at most this many subfolders, whose names have at most this length.
+const PACK_DEPTH: usize = 2;
+const SUBFOLDER_BYTES: usize = 2;
+
 pub(super) struct Folder {
     pub root: PathBuf,
     pub meter: Meter,
@@ -24,14 +28,7 @@ impl Store for Folder {
     }
 
     fn list(&self, folder: &str) -> Result<Vec<(String, u64)>, Error> {
-        let mut files = Vec::new();
-        for entry in unless_missing(fs::read_dir(self.root.join(folder)))?.into_iter().flatten() {
-            let entry = entry.map_err(cause)?;
-            self.meter.hear();
-            let length = unless_missing(fs::metadata(entry.path()))?.map(|file| file.len());
-            files.extend(entry.file_name().into_string().ok().zip(length));
-        }
-        Ok(files)
+        self.list_below(&self.root.join(folder), if folder == PACKS { PACK_DEPTH } else { 0 })
     }
 
     fn get(&self, file: &str, range: Option<Range<u64>>) -> Result<Bytes, Error> {
@@ -53,9 +50,9 @@ impl Store for Folder {
 
     fn put(&self, file: &str, content: Bytes) -> Result<(), Error> {
         let (path, part) = (self.root.join(file), self.root.join(format!("{file}{PART_SUFFIX}")));
-        // A copy of a target may lack its empty folders.
-        if let Some(folder) = path.parent().filter(|folder| !folder.exists() && self.is_mounted()) {
-            make_folder(folder)?;
+        // Subfolders are made as they are needed, and a copy of a target may lack its empty folders.
+        if path.parent().is_some_and(|folder| !folder.exists()) && self.is_mounted() {
+            file.match_indices('/').try_for_each(|(end, _)| make_folder(&self.root.join(&file[..end])))?;
         }
         let write = || {
             unless_missing(fs::remove_file(&part))?;
@@ -83,13 +80,37 @@ impl Store for Folder {
 }
 
 impl Folder {
+    fn list_below(&self, folder: &Path, depth: usize) -> Result<Vec<(String, u64)>, Error> {
+        let mut files = Vec::new();
+        for entry in unless_missing(fs::read_dir(folder))?.into_iter().flatten() {
+            let entry = entry.map_err(cause)?;
+            self.meter.hear();
+            let found = unless_missing(fs::metadata(entry.path()))?;
+            let Some((name, found)) = entry.file_name().into_string().ok().zip(found) else { continue };
+            if found.is_dir() && depth > 0 && name.len() <= SUBFOLDER_BYTES {
+                let below = self.list_below(&entry.path(), depth - 1)?;
+                files.extend(below.into_iter().map(|(path, length)| (format!("{name}/{path}"), length)));
+            } else {
+                files.push((name, found.len()));
+            }
+        }
+        Ok(files)
+    }
+
     fn is_mounted(&self) -> bool {
         [Owner::FILE, PACKS].iter().any(|name| self.root.join(name).exists())
     }
 }
 
 fn make_folder(path: &Path) -> Result<(), Error> {
-    if path.is_dir() { Ok(()) } else { fs::create_dir(path).map_err(cause).and_then(|()| sync_parent(path)) }
+    if path.is_dir() {
+        return Ok(());
+    }
+    match fs::create_dir(path) {
+        // Otherwise another thread was quicker.
+        Err(error) if !path.is_dir() => Err(cause(error)),
+        _ => sync_parent(path),
+    }
 }
 
 fn sync_parent(path: &Path) -> Result<(), Error> {

@@ -25,6 +25,17 @@ pub enum Location {
     },
 }
 
+impl Location {
+    /// Whether both have the same address, whatever their credentials.
+    pub fn is_same_place(&self, other: &Location) -> bool {
+        match (self, other) {
+            (Location::Folder(own), Location::Folder(other)) => own == other,
+            (Location::S3 { address: own, .. }, Location::S3 { address: other, .. }) => own == other,
+            _ => false,
+        }
+    }
+}
+
 impl fmt::Display for Location {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -64,6 +75,11 @@ impl S3Address {
             bucket,
             prefix: parts.flat_map(|part| [part, "/"]).collect(),
         })
+    }
+
+    /// Returns `BUCKET/FOLDER/`.
+    pub fn folder(&self) -> String {
+        format!("{}/{}", self.bucket, self.prefix)
     }
 
     /// The region in a host such as `s3.eu-west-1.amazonaws.com`.

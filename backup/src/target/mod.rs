@@ -17,7 +17,7 @@ pub use location::{Location, S3Address};
 
 use crate::{Error, Meter};
 
-/// Files in a few flat folders.
+/// Files in a few folders.
 ///
 /// - A file appears as a whole or not at all, and is durable when `put` returns.
 /// - A file that is missing or unreadable for good gives [`Error::Damaged`]. Nothing else does.
@@ -25,7 +25,7 @@ use crate::{Error, Meter};
 trait Store: Send + Sync {
     /// Creates what `put` needs.
     fn create(&self) -> Result<(), Error>;
-    /// Returns names and lengths.
+    /// Returns paths within the folder, and lengths. Subfolders that no format has may be left out.
     fn list(&self, folder: &str) -> Result<Vec<(String, u64)>, Error>;
     fn get(&self, file: &str, range: Option<Range<u64>>) -> Result<Bytes, Error>;
     fn put(&self, file: &str, content: Bytes) -> Result<(), Error>;

@@ -25,6 +25,8 @@ use crate::{Error, Meter};
 pub(super) const SILENCE_TIMEOUT: Duration = Duration::from_secs(30);
 /// An upload may be silent for longer, because socket buffers still drain after its last step. This is the slowest rate at which they do.
 const MIN_DRAIN_BYTES_PER_SECOND: usize = 256 << 10;
+/// The statuses of HTTP that say "not now".
+const BUSY_STATUSES: [u16; 6] = [408, 429, 500, 502, 503, 504];
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum TransportError {
@@ -35,7 +37,12 @@ pub(super) enum TransportError {
     #[error("its certificate is not trusted; name it, or its authority, with --ca FILE")]
     Untrusted,
     #[error("{0}")]
+    Certificate(String),
+    #[error("{0}")]
     Connection(String),
+    /// An answer after which the provider expects a repetition, with its body.
+    #[error("status {0}: {1}")]
+    Busy(u16, String),
 }
 
 #[derive(Clone, Debug)]
@@ -93,6 +100,13 @@ impl Transport {
                 return Err(HttpError::new(HttpErrorKind::Decode, TransportError::TooLong));
             }
         }
+        if BUSY_STATUSES.contains(&answer.status().as_u16()) {
+            let busy = TransportError::Busy(
+                answer.status().as_u16(),
+                String::from_utf8_lossy(&content).into_owned(),
+            );
+            return Err(HttpError::new(HttpErrorKind::Request, busy));
+        }
         Ok(hyper::Response::from(answer).map(|_| content.into()))
     }
 
@@ -147,7 +161,7 @@ fn failed(error: reqwest::Error) -> HttpError {
         Some(why) if why.contains("SelfSigned") || why.contains("Issuer") => {
             HttpError::new(HttpErrorKind::Unknown, TransportError::Untrusted)
         }
-        Some(_) => HttpError::new(HttpErrorKind::Unknown, TransportError::Connection(cause)),
+        Some(_) => HttpError::new(HttpErrorKind::Unknown, TransportError::Certificate(cause)),
         None => HttpError::new(HttpErrorKind::Request, TransportError::Connection(cause)),
     }
 }

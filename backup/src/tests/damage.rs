@@ -72,7 +72,7 @@ fn read_back() {
 #[test]
 fn lost_in_the_cluster() {
     let mut fixture = Fixture::with_files(1);
-    fixture.run.retention = Retention::default();
+    fixture.keep(Retention::default());
     fixture.save();
     [0, 1].into_iter().for_each(|number| fixture.write(number));
     let stored = fixture.node.chunks.payload(&Hash::of(&fixture.files["try/0000"])).unwrap().unwrap();

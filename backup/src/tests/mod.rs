@@ -1,6 +1,8 @@
 //! Backups of real stores to a folder, without a cluster.
 
 mod damage;
+mod generations;
+mod providers;
 mod runs;
 
 use std::collections::BTreeMap;
@@ -26,7 +28,7 @@ use tempfile::TempDir;
 use crate::format::{Manifest, Owner};
 use crate::save::{Run, Saved, Source};
 use crate::target::{Location, Target};
-use crate::{Checked, Error, Key, Meter, Reader, Repository, Retention};
+use crate::{Checked, Error, Key, Meter, Policy, Reader, Repository, Retention};
 
 const NOW_MS: u64 = 1_800_000_000_000;
 const FILE_BYTES: usize = 4000;
@@ -79,15 +81,21 @@ struct Fixture {
 
 impl Fixture {
     fn with_files(count: usize) -> Fixture {
+        Fixture::at_level(level::HIGHEST, count)
+    }
+
+    fn at_level(level: u32, count: usize) -> Fixture {
         let node = Node::empty();
-        node.append(Payload::Raise(v1::Raise { level: level::BACKUPS, members: Vec::new(), founding: true }));
+        node.append(Payload::Raise(v1::Raise { level, members: Vec::new(), founding: true }));
         let (token, spool) = (Token::draw("lab", &Kernel).unwrap(), node.dir.path().join("spool"));
         let run = Run {
+            name: "usb".to_owned(),
             job: vec![1; 16].into(),
             token,
             epoch: 0,
             unix_ms: NOW_MS,
-            retention: Retention::USUAL,
+            previous_ms: None,
+            read_policy: Box::new(|| Ok(Policy::USUAL)),
             spool,
         };
         let mut fixture = Fixture {
@@ -109,6 +117,10 @@ impl Fixture {
         let (name, blake3) = (format!("try/{number:04}"), Hash::join(&[Hash::of(&data)]));
         self.files.insert(name.clone(), data.clone().into());
         self.node.apply(Kind::Put(v1::PutSmall { name, data: data.into(), blake3, ..Default::default() }));
+    }
+
+    fn keep(&mut self, retention: Retention) {
+        self.run.read_policy = Box::new(move || Ok(Policy { retention, ..Policy::USUAL }));
     }
 
     fn owner(&self) -> Owner {
@@ -155,12 +167,11 @@ impl Fixture {
         (node, lost)
     }
 
-    /// The paths of a folder's files within the target, in order.
+    /// The paths of a folder's files within the target, in the order of their names.
     fn list(&self, folder: &str) -> Vec<String> {
-        let entries = fs::read_dir(self.root.join(folder)).unwrap();
-        let mut paths: Vec<_> =
-            entries.map(|entry| format!("{folder}/{}", entry.unwrap().file_name().display())).collect();
-        paths.sort();
+        let files = self.repository().target.list(folder).unwrap();
+        let mut paths: Vec<_> = files.iter().map(|(path, _)| format!("{folder}/{path}")).collect();
+        paths.sort_by_key(|path| path.rsplit('/').next().map(str::to_owned));
         paths
     }
 }

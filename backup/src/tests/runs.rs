@@ -1,6 +1,7 @@
 //! What a run writes, keeps and refuses.
 
 use std::num::NonZeroU64;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use gossamer_proto::v1::{backup_change, history_change};
@@ -11,7 +12,7 @@ use super::*;
 #[test]
 fn incremental_and_pruned() {
     let mut fixture = Fixture::with_files(1000);
-    fixture.run.retention = Retention { last: 2, ..Retention::default() };
+    fixture.keep(Retention { last: 2, ..Retention::default() });
     let first = fixture.save();
     fixture.write(500);
     let second = fixture.save();
@@ -84,6 +85,40 @@ fn wrong_targets() {
     assert!(
         matches!(fixture.save_to(&fixture.repository()), Err(Error::Unmounted)) && !fixture.root.exists()
     );
+}
+
+/// A copy of the target in the cluster is harmless. If the cluster receives what is written to the target, the run fails.
+#[test]
+fn inside_the_cluster() {
+    let fixture = Fixture::with_files(1);
+    let node = &fixture.node;
+    let put = |file: &str, data: Bytes| {
+        let (name, blake3) = (format!("safe/lab/{file}"), Hash::join(&[Hash::of(&data)]));
+        node.apply(Kind::Put(v1::PutSmall { name, data, blake3, ..Default::default() }));
+    };
+    put(Owner::FILE, fixture.owner().encode().into());
+    fixture.save();
+
+    let (root, is_over) = (&fixture.root, &AtomicBool::new(false));
+    let saved = std::thread::scope(|scope| {
+        scope.spawn(move || {
+            while !is_over.load(Ordering::Relaxed) {
+                let mut names = fs::read_dir(root)
+                    .unwrap()
+                    .map(|entry| entry.unwrap().file_name().into_string().unwrap());
+                if let Some(probe) = names.find(|name| name.starts_with("probe") && !name.contains('.')) {
+                    put(&probe, "x".into());
+                    return;
+                }
+                std::thread::sleep(Duration::from_millis(10));
+            }
+        });
+        let saved = fixture.save_to(&fixture.repository());
+        is_over.store(true, Ordering::Relaxed);
+        saved
+    });
+    assert!(matches!(saved, Err(Error::InsideCluster)));
+    assert_eq!((fixture.list("backups").len(), fs::read_dir(root).unwrap().count()), (1, 5));
 }
 
 /// A snapshot comes back, also where a temporary one retains its records, and expires only when a person says so.

@@ -5,21 +5,53 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use gossamer_backup::Retention;
+use gossamer_backup::{PolicyChange, RetentionChange, TimeOfDay};
 use gossamer_proto::backup::{NAME_RULE, is_name};
+use gossamer_proto::date;
 
 use super::{Choice, number};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum BackupAction {
-    /// Let this machine back up the cluster regularly, and print the key
-    #[command(
-        after_help = "Examples:\n  gossamer backup add usb /mnt/usb --every 6h --keep-daily 7 --keep-monthly 12\n  \
-        gossamer backup add far https://HOST/BUCKET/lab --credentials FILE\n\n\
-        Without any --keep option, the last 24 backups stay, and 7 daily, 4 weekly and 12 monthly ones.\n\
-        To go on with a target that has backups, give their key with --key-file."
-    )]
+    /// Let this machine back up the cluster regularly, or give its job a further disk
+    #[command(after_help = "Examples:\n  gossamer backup add usb /mnt/usb --key-file usb.key --every 6h\n  \
+        gossamer backup add far https://HOST/BUCKET/lab --key-file far.key --credentials FILE --time 03:00\n\n\
+        A new target gets a backup a day, and keeps the last 24, and 7 daily, 4 weekly and 12 monthly ones. \
+        With any --keep option, the others are 0.\n\
+        A target that has backups needs their key, and keeps the options that are not given.\n\
+        To let disks take turns, repeat the command once for each, at the same path.\n\
+        Without --key-file, a new key is printed.")]
     Add(BackupAdd),
+    /// Change the given options of a job, on its machine
+    #[command(after_help = "Examples:\n  gossamer backup set usb --time 03:00 --keep-yearly 5\n  \
+        gossamer backup set far --credentials FILE")]
+    Set(BackupSet),
+    /// Print the key of a job, on its machine
+    #[command(
+        after_help = "Examples:\n  gossamer backup key usb\n  gossamer backup key usb --key-file usb.key"
+    )]
+    Key {
+        /// The job
+        name: String,
+        /// Save it in this file, which is never overwritten
+        #[arg(long, value_name = "FILE")]
+        key_file: Option<PathBuf>,
+        /// The data folder of `gossamer up` on this machine
+        #[arg(long, value_name = "DIR")]
+        dir: Option<PathBuf>,
+    },
+    /// Remove the backups that a job no longer keeps, as each run does; on its machine
+    #[command(after_help = "Example:\n  gossamer backup prune usb --dry-run")]
+    Prune {
+        /// The job
+        name: String,
+        /// Only list them
+        #[arg(long)]
+        dry_run: bool,
+        /// The data folder of `gossamer up` on this machine
+        #[arg(long, value_name = "DIR")]
+        dir: Option<PathBuf>,
+    },
     /// Make a backup now, and wait for it
     #[command(after_help = "Example:\n  gossamer backup run usb")]
     Run {
@@ -67,7 +99,7 @@ pub(crate) enum BackupAction {
 }
 
 /// How a target is reached.
-#[derive(Args, Debug)]
+#[derive(Args, Debug, Default)]
 pub(crate) struct BackupAccess {
     /// A file with the backup key; `add` creates it if it does not exist
     #[arg(long, value_name = "FILE")]
@@ -90,12 +122,48 @@ pub(crate) struct BackupAdd {
     pub(crate) name: String,
     /// A folder, or the URL of an S3 bucket or of a folder in it
     pub(crate) target: String,
+    #[command(flatten)]
+    pub(crate) options: BackupOptions,
+    #[command(flatten)]
+    pub(crate) access: BackupAccess,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct BackupSet {
+    /// The job
+    pub(crate) name: String,
+    #[command(flatten)]
+    pub(crate) options: BackupOptions,
+    /// For an S3 target: a file with new credentials
+    #[arg(long, value_name = "FILE")]
+    pub(crate) credentials: Option<PathBuf>,
+    /// For an S3 target: trust the certificates in this file from now on
+    #[arg(long, value_name = "FILE", requires = "credentials")]
+    pub(crate) ca: Option<PathBuf>,
+    /// The data folder of `gossamer up` on this machine
+    #[arg(long, value_name = "DIR")]
+    pub(crate) dir: Option<PathBuf>,
+}
+
+/// A value of an option that can be turned off.
+#[derive(Clone, Debug)]
+struct OrNone<T>(Option<T>);
+
+/// What `add` and `set` share.
+#[derive(Args, Debug)]
+pub(crate) struct BackupOptions {
     /// How often, e.g. 6h; `never`: only with `backup run`
-    #[arg(long, value_name = "TIME", default_value = "1d", value_parser = interval)]
-    pub(crate) every: Duration,
-    /// Write at most this much in a second, e.g. 2MiB
+    #[arg(long, value_name = "TIME", value_parser = interval)]
+    every: Option<Duration>,
+    /// At this time of day in the local zone, e.g. 03:00, or `any`
+    #[arg(long, value_name = "HH:MM", value_parser = time_of_day)]
+    time: Option<OrNone<TimeOfDay>>,
+    /// Write at most this much in a second, e.g. 2MiB, or `none`
     #[arg(long, value_name = "SIZE", value_parser = rate)]
-    pub(crate) limit_rate: Option<NonZeroU64>,
+    limit_rate: Option<OrNone<NonZeroU64>>,
+    /// Read this share of the target back in a day, to find damage; 1 for a new target
+    #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u8).range(0..=100))]
+    read_back: Option<u8>,
     /// Keep the newest N backups
     #[arg(long, value_name = "N")]
     keep_last: Option<u32>,
@@ -114,8 +182,9 @@ pub(crate) struct BackupAdd {
     /// The same for years
     #[arg(long, value_name = "N")]
     keep_yearly: Option<u32>,
-    #[command(flatten)]
-    pub(crate) access: BackupAccess,
+    /// Do not ask before backups are given up
+    #[arg(long, short)]
+    pub(crate) yes: bool,
 }
 
 #[derive(Args, Debug)]
@@ -155,23 +224,45 @@ pub(crate) struct BackupRestore {
     pub(crate) access: BackupAccess,
 }
 
-impl BackupAdd {
-    pub(crate) fn retention(&self) -> Retention {
-        let rules = [
-            self.keep_last,
-            self.keep_hourly,
-            self.keep_daily,
-            self.keep_weekly,
-            self.keep_monthly,
-            self.keep_yearly,
-        ];
-        let [last, hourly, daily, weekly, monthly, yearly] = rules.map(Option::unwrap_or_default);
-        if rules.iter().all(Option::is_none) {
-            Retention::USUAL
+impl BackupOptions {
+    /// Fails if the options contradict each other.
+    pub(crate) fn policy_change(&self) -> Result<PolicyChange, &'static str> {
+        let change = PolicyChange {
+            retention: RetentionChange {
+                last: self.keep_last,
+                hourly: self.keep_hourly,
+                daily: self.keep_daily,
+                weekly: self.keep_weekly,
+                monthly: self.keep_monthly,
+                yearly: self.keep_yearly,
+            },
+            every_ms: self.every.map(|every| u64::try_from(every.as_millis()).unwrap_or(u64::MAX)),
+            time: self.time.clone().map(|time| time.0),
+            read_back_percent: self.read_back,
+        };
+        if change.is_contradictory() {
+            Err("with --time, --every has to be a number of days")
         } else {
-            Retention { last, hourly, daily, weekly, monthly, yearly }
+            Ok(change)
         }
     }
+
+    /// Returns the limit of the rate that replaces `former`.
+    pub(crate) fn change_rate(&self, former: Option<NonZeroU64>) -> Option<NonZeroU64> {
+        self.limit_rate.as_ref().map_or(former, |rate| rate.0)
+    }
+
+    pub(crate) fn has_rate(&self) -> bool {
+        self.limit_rate.is_some()
+    }
+}
+
+fn time_of_day(typed: &str) -> Result<OrNone<TimeOfDay>, &'static str> {
+    if typed == "any" {
+        return Ok(OrNone(None));
+    }
+    let (hour, minute) = date::read_time_of_day(typed).ok_or("a time from 00:00 to 23:59, or `any`")?;
+    Ok(OrNone(Some(TimeOfDay { hour, minute, zone: date::local_zone() })))
 }
 
 fn job_name(typed: &str) -> Result<String, &'static str> {
@@ -189,9 +280,13 @@ fn interval(typed: &str) -> Result<Duration, String> {
     }
 }
 
-fn rate(typed: &str) -> Result<NonZeroU64, String> {
+fn rate(typed: &str) -> Result<OrNone<NonZeroU64>, String> {
+    if typed == "none" {
+        return Ok(OrNone(None));
+    }
     let bytes = number::size(typed.strip_suffix("/s").unwrap_or(typed))?;
     NonZeroU64::new(bytes)
         .filter(|_| bytes >= 10_000)
+        .map(|rate| OrNone(Some(rate)))
         .ok_or_else(|| "at least 10kB; is the unit missing?".to_owned())
 }

@@ -284,7 +284,7 @@ pub(crate) enum Command {
     /// Back up the cluster to a folder or an S3 store, and restore it
     #[command(
         subcommand,
-        after_help = "Examples:\n  gossamer backup add usb /mnt/usb --every 6h > usb.key\n  gossamer backup run usb\n  \
+        after_help = "Examples:\n  gossamer backup add usb /mnt/usb --every 6h --key-file usb.key\n  gossamer backup run usb\n  \
         gossamer backup get /mnt/usb trips/ out --key-file usb.key\n  gossamer backup restore /mnt/usb --key-file usb.key\n\n\
         A backup is the cluster at one moment, with its keys and settings. It is encrypted, and only what has changed is written."
     )]

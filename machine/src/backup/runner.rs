@@ -1,10 +1,12 @@
 //! Runs the jobs of this machine when they are due, and tells the cluster how they fare.
 //!
 //! # Invariants
-//! - A job has at most one run at a time, even if the thread of an abandoned one still hangs in a call to its target.
+//! - A job has at most one run at a time. Its lock belongs to the thread, which may still hang in a call to the target after the run was
+//!   given up.
 //! - A run begins after a read barrier, so it has every write that was acknowledged before its time.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
@@ -12,20 +14,22 @@ use std::time::Duration;
 use bytes::Bytes;
 use gossamer_backup::save::{Run, Saved, Source};
 use gossamer_backup::target::Target;
-use gossamer_backup::{Error, Meter, Repository};
+use gossamer_backup::{Error, Meter, Policy, Repository};
 use gossamer_client::{Client, Kind as ErrorKind};
 use gossamer_cluster_node::backup::{Link, ServingNode};
+use gossamer_cluster_node::storage::catalogue::Catalogue;
 use gossamer_proto::credentials::Credentials;
 use gossamer_proto::hash::Hash;
+use gossamer_proto::level;
 use gossamer_proto::limits::RPC;
 use gossamer_proto::v1::{BackupJob, BackupProgress, BackupRun, backup_change::Kind};
 use gossamer_world::World;
 use gossamer_world::alerts::one_line;
-use tokio::sync::Semaphore;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{sleep, timeout};
 
-use super::{Job, schedule};
+use super::advice::explain_failure;
+use super::{Job, JobLock, SiteRisk, schedule};
 
 /// How often the schedule is looked at. A request takes effect at once.
 const SCHEDULE_INTERVAL: Duration = Duration::from_secs(1);
@@ -44,9 +48,6 @@ pub(crate) struct Runner {
     pub credentials: Credentials,
 }
 
-/// Its one permit belongs to the thread of the job's run.
-type Turn = Arc<Semaphore>;
-
 /// Stops the threads of a run when nobody waits for it any more.
 pub(super) struct CancelOnDrop(pub(super) Meter);
 
@@ -59,18 +60,18 @@ impl Drop for CancelOnDrop {
 impl Runner {
     /// Works whenever the node serves, until it is dropped.
     pub(crate) async fn run(self) {
-        let (mut serving, mut turns) = (self.link.node.subscribe(), BTreeMap::new());
+        let mut serving = self.link.node.subscribe();
         loop {
             let node = serving.borrow_and_update().clone();
             tokio::select! {
                 _ = serving.changed() => self.link.progress.send_modify(BTreeMap::clear),
-                Some(()) = async { self.follow(node?, &mut turns).await } => {}
+                Some(()) = async { self.follow(node?).await } => {}
             }
         }
     }
 
     /// Keeps one task for each job of the cluster.
-    async fn follow(&self, node: ServingNode, turns: &mut BTreeMap<String, Turn>) -> Option<()> {
+    async fn follow(&self, node: ServingNode) -> Option<()> {
         let (mut changes, mut tasks) = (node.catalogue.access_changes(), JoinSet::new());
         tasks.spawn(self.clone().fill(node.clone()));
         let mut known: Vec<(BackupJob, AbortHandle)> = Vec::new();
@@ -85,12 +86,8 @@ impl Runner {
                 }
                 for job in jobs {
                     if known.iter().all(|(other, _)| other.id != job.id) {
-                        let turn =
-                            turns.entry(job.name.clone()).or_insert_with(|| Semaphore::new(1).into()).clone();
-                        known.push((
-                            job.clone(),
-                            tasks.spawn(self.clone().attend(node.clone(), job.clone(), turn)),
-                        ));
+                        known
+                            .push((job.clone(), tasks.spawn(self.clone().attend(node.clone(), job.clone()))));
                     }
                 }
             }
@@ -108,57 +105,61 @@ impl Runner {
     }
 
     /// Runs a job whenever it is due, if this machine has its file.
-    async fn attend(self, node: ServingNode, listed: BackupJob, turn: Turn) {
+    async fn attend(self, node: ServingNode, listed: BackupJob) {
         let mut changes = node.catalogue.access_changes();
-        let is_due = || {
-            let is_due =
-                |job: &BackupJob| job.id == listed.id && schedule::is_due(job, self.world.clock.unix_ms());
-            node.catalogue.access().is_some_and(|access| access.backups.jobs.iter().any(is_due))
-        };
         loop {
             let (dir, name) = (self.dir.clone(), listed.name.clone());
-            let job = self.world.blocking.run(move || Job::read(&dir, &name)).await.transpose();
-            if let Some(job) = job.filter(|job| !job.as_ref().is_ok_and(|job| job.id[..] != listed.id)) {
-                self.show(&listed, None);
-                if is_due() && node.raft.barrier(RPC).await.is_ok() && is_due() {
-                    let index = node.catalogue.applied().at.unwrap_or_default().index;
-                    let saved = match job {
-                        Ok(job) => Box::pin(self.save(&node, &listed, job, &turn))
-                            .await
-                            .map_err(|error| error.to_string()),
-                        Err(error) => Err(error.to_string()),
-                    };
-                    self.show(&listed, None);
-                    Box::pin(self.report(&listed, self.outcome(&listed.name, index, saved))).await;
+            match self.world.blocking.run(move || Job::read(&dir, &name)).await {
+                Ok(Some(job)) if job.id[..] == listed.id => {
+                    Box::pin(self.run_if_due(&node, &listed, job)).await
                 }
+                _ => self.link.progress.send_modify(|all| drop(all.insert(listed.id.clone(), None))),
             }
             let _ = timeout(SCHEDULE_INTERVAL, changes.changed()).await;
         }
     }
 
-    async fn save(
-        &self,
-        node: &ServingNode,
-        listed: &BackupJob,
-        job: Job,
-        turn: &Turn,
-    ) -> Result<Saved, Error> {
+    async fn run_if_due(&self, node: &ServingNode, listed: &BackupJob, job: Job) {
+        let find_due = || {
+            let now_ms = self.world.clock.unix_ms();
+            find_current(&node.catalogue, listed)
+                .filter(|current| schedule::is_due(current, job.time.as_ref(), now_ms))
+        };
+        self.show(listed, None);
+        if find_due().is_none() || node.raft.barrier(RPC).await.is_err() {
+            return;
+        }
+        let Some(current) = find_due() else { return };
+        let index = node.catalogue.applied().at.unwrap_or_default().index;
+        let saved = Box::pin(self.save(node, &current, job)).await;
+        self.show(listed, None);
+        Box::pin(self.report(listed, self.outcome(&current, index, saved))).await;
+    }
+
+    async fn save(&self, node: &ServingNode, listed: &BackupJob, job: Job) -> Result<Saved, Error> {
         let silent = || Error::Silent(SILENCE_TIMEOUT.as_secs());
-        let turn = timeout(SILENCE_TIMEOUT, turn.clone().acquire_owned()).await.map_err(|_| silent())?;
+        let lock =
+            JobLock::acquire(&self.dir, &listed.name, SILENCE_TIMEOUT).await.map_err(io::Error::other)?;
+        let lock = lock.ok_or_else(silent)?;
         let run = Run {
+            name: listed.name.clone(),
             job: listed.id.clone(),
             token: self.credentials.token(),
             epoch: node.epoch,
             unix_ms: self.world.clock.unix_ms(),
-            retention: job.retention,
+            previous_ms: listed.failed.as_ref().map(|run| run.unix_ms).or_else(|| listed.succeeded_ms()),
+            read_policy: Box::new(self.follow_policy(node, listed)),
             spool: Job::spool(&self.dir, &listed.name),
         };
         let meter = CancelOnDrop(Meter::limited(job.bytes_per_second));
         let repository = Repository::new(Target::open(&job.location, meter.0.clone()).await?, job.key);
         let source = Source::new(&node.catalogue, &node.chunks).with_others(fetch_from_others(node));
+        let dir = self.dir.clone();
         let mut thread = tokio::task::spawn_blocking(move || {
-            let _turn = turn;
-            run.save(&source, &repository)
+            let _lock = lock;
+            let mut saved = run.save(&source, &repository)?;
+            saved.warnings.extend(SiteRisk::find(&job.location, &dir).map(|risk| risk.explain(&run.name)));
+            Ok(saved)
         });
         while meter.0.silence() < SILENCE_TIMEOUT {
             self.show(listed, Some(&meter.0));
@@ -169,12 +170,31 @@ impl Runner {
         Err(silent())
     }
 
+    /// Returns a function that reads the job's policy as it is at that time. It holds the catalogue weakly, as a [`Source`] does.
+    fn follow_policy(
+        &self,
+        node: &ServingNode,
+        listed: &BackupJob,
+    ) -> impl Fn() -> Result<Policy, Error> + use<> {
+        let (dir, catalogue, listed) = (self.dir.clone(), Arc::downgrade(&node.catalogue), listed.clone());
+        move || {
+            let job = Job::read(&dir, &listed.name)
+                .map_err(io::Error::other)?
+                .filter(|job| job.id[..] == listed.id);
+            let current = catalogue.upgrade().and_then(|catalogue| find_current(&catalogue, &listed));
+            job.zip(current).map(|(job, current)| job.policy(&current)).ok_or(Error::Stopped)
+        }
+    }
+
     /// Logs the result of a run that began after the entry `index`, and returns it for the cluster.
-    fn outcome(&self, name: &str, index: u64, saved: Result<Saved, String>) -> Kind {
+    fn outcome(&self, listed: &BackupJob, index: u64, saved: Result<Saved, Error>) -> Kind {
+        let name = listed.name.as_str();
         match saved {
             Ok(Saved { manifest, written_bytes, warnings }) => {
                 tracing::info!(name, backup = %manifest.id(), written_bytes, "a backup was made");
                 warnings.iter().for_each(|warning| tracing::warn!(name, "backup: {warning}"));
+                let notes_complete =
+                    manifest.lost_files > 0 && manifest.state().level >= level::NUMBERED_BACKUPS;
                 Kind::Succeeded(BackupRun {
                     index: manifest.state().at.index,
                     unix_ms: manifest.unix_ms,
@@ -182,11 +202,12 @@ impl Runner {
                     bytes: manifest.bytes,
                     written_bytes,
                     lost_files: manifest.lost_files,
-                    complete_ms: 0,
+                    complete_ms: listed.complete_ms().filter(|_| notes_complete).unwrap_or(0),
                     problem: one_line(&warnings.join("; ")),
                 })
             }
             Err(error) => {
+                let error = explain_failure(&error, name);
                 tracing::warn!(name, error, "a backup has failed");
                 let unix_ms = self.world.clock.unix_ms();
                 Kind::Failed(BackupRun { index, unix_ms, problem: one_line(&error), ..BackupRun::default() })
@@ -210,6 +231,11 @@ impl Runner {
             BackupProgress { id: listed.id.clone(), is_running: running.is_some(), done_bytes, total_bytes };
         self.link.progress.send_modify(|all| drop(all.insert(listed.id.clone(), Some(progress))));
     }
+}
+
+/// Returns the job as the log has it by now.
+fn find_current(catalogue: &Catalogue, listed: &BackupJob) -> Option<BackupJob> {
+    catalogue.access()?.backups.jobs.iter().find(|job| job.id == listed.id).cloned()
 }
 
 /// Fetches chunks for the threads of a run, if the node is not meant to have all of them.

@@ -23,6 +23,7 @@ struct BackupRow {
     /// None if the manifest is damaged.
     files: Option<u64>,
     bytes: Option<u64>,
+    lost_files: Option<u64>,
 }
 
 #[derive(Serialize)]
@@ -100,16 +101,17 @@ pub(super) async fn list(common: &Common, target: &str, access: &BackupAccess) -
     let (opened, repository) = Opened::typed(common, target, access).await?;
     let read = move || {
         let row = |id: BackupId| {
-            let (files, bytes) = match repository.manifest(id) {
-                Err(Error::Damaged(_)) => (None, None),
-                read => read.map(|manifest| (Some(manifest.files), Some(manifest.bytes)))?,
+            let manifest = match repository.manifest(id) {
+                Err(Error::Damaged(_)) => None,
+                read => Some(read?),
             };
             Ok(BackupRow {
                 backup: id.to_string(),
                 time: size::time(id.unix_ms()),
                 unix_ms: id.unix_ms(),
-                files,
-                bytes,
+                files: manifest.as_ref().map(|manifest| manifest.files),
+                bytes: manifest.as_ref().map(|manifest| manifest.bytes),
+                lost_files: manifest.map(|manifest| manifest.lost_files),
             })
         };
         repository.backups()?.into_iter().map(row).collect()
@@ -127,11 +129,15 @@ pub(super) async fn list(common: &Common, target: &str, access: &BackupAccess) -
             row.time,
             row.files.map_or_else(|| "damaged".to_owned(), size::files),
             row.bytes.map(size::bytes).unwrap_or_default(),
+            row.lost_files
+                .filter(|lost| *lost > 0)
+                .map(|lost| format!("lacks {}", size::files(lost)))
+                .unwrap_or_default(),
         ]
     };
     table::lines(&rows.into_iter().map(line).collect::<Vec<_>>(), &[2, 3])
         .iter()
-        .try_for_each(|line| show::line(line))
+        .try_for_each(|line| show::line(line.trim_end()))
 }
 
 pub(super) async fn check(common: &Common, target: &str, access: &BackupAccess) -> Result<(), Failure> {
@@ -171,7 +177,9 @@ async fn warn_cluster(common: &Common, name: &str, access: &BackupAccess) -> Res
     let Some(job) = backups.job(name).filter(|job| own.id[..] == job.id && job.failed.is_none()) else {
         return Ok(());
     };
-    let problem = "a check has found damage in the target".to_owned();
+    let problem = format!(
+        "a check has found damage in the target; `gossamer backup run {name}` stores again what the cluster still has"
+    );
     let run = BackupRun { unix_ms: World::real().clock.unix_ms(), problem, ..BackupRun::default() };
     client.change_backup(job, backup_change::Kind::Failed(run)).await?;
     Ok(())
@@ -185,7 +193,9 @@ fn verdict(checked: &Checked) -> String {
     };
     match &checked.unmarked {
         _ if checked.damage.iter().any(|damage| damage.file == Owner::FILE) => {
-            format!("{loss}; no run succeeds until the job is removed, and added again with its key")
+            format!(
+                "{loss}; no run succeeds until the job is added again, with its name, target and --key-file"
+            )
         }
         Some(error) => format!("{loss}; the next run will not know of this, because {error}"),
         None => format!("{loss}; the next run stores again what the cluster still has"),

@@ -9,6 +9,7 @@ use gossamer_world::World;
 use serde::Serialize;
 
 use super::opened::{PROGRESS_INTERVAL, own_job};
+use super::policy::PolicyRow;
 use crate::args::{BackupAccess, Common};
 use crate::command::{client_of, own_client};
 use crate::failure::{FAILED, Failure, NOT_FOUND, UNAVAILABLE};
@@ -17,6 +18,9 @@ use crate::show::{self, size, table, tell};
 use crate::whereabouts;
 
 const NO_JOBS: &str = "there is no backup job; `gossamer backup add` makes one";
+
+/// How long a machine may take to report a job whose file was just written.
+const REPORT_DELAY: Duration = Duration::from_secs(5);
 
 /// A job in JSON, also as a part of the status. Fields are only ever added.
 #[derive(Serialize)]
@@ -32,6 +36,8 @@ pub(in crate::command) struct JobRow {
     overdue: bool,
     running: bool,
     problem: Option<String>,
+    /// Known only to `backup ls` on that machine.
+    policy: Option<PolicyRow>,
     /// All of it for people.
     #[serde(skip)]
     pub(in crate::command) line: String,
@@ -66,6 +72,7 @@ impl JobRow {
             overdue: status.is_overdue(),
             running: status.is_running(),
             problem: status.problem(),
+            policy: None,
             line: status.line(),
         }
     }
@@ -78,7 +85,7 @@ pub(super) async fn list(common: &Common, access: &BackupAccess) -> Result<(), F
     let (backups, description) = (client.backups().await?, describe(&client).await?);
     let reported = JobStatus::all(&description);
     let mut lines =
-        vec![["NAME", "MACHINE", "TARGET", "EVERY", "LAST GOOD BACKUP"].map(str::to_owned).to_vec()];
+        vec![["NAME", "MACHINE", "TARGET", "EVERY", "KEEPS", "LAST BACKUP"].map(str::to_owned).to_vec()];
     for job in &backups.jobs {
         let unreported =
             JobStatus { job, attendance: Attendance::Silent, now_ms: World::real().clock.unix_ms() };
@@ -87,14 +94,24 @@ pub(super) async fn list(common: &Common, access: &BackupAccess) -> Result<(), F
             ..*reported.iter().find(|status| status.job.id == job.id).unwrap_or(&unreported)
         };
         let own = own_job(common, &job.name, access).ok().flatten().filter(|own| own.id[..] == job.id);
-        let row = JobRow { target: own.map(|own| own.location.to_string()), ..JobRow::of(&status) };
+        let policy = own.as_ref().map(|own| own.policy(job));
+        let row = JobRow {
+            target: own.map(|own| own.location.to_string()),
+            policy: policy.as_ref().map(PolicyRow::of),
+            ..JobRow::of(&status)
+        };
         if common.json {
             show::json(&row)?;
         }
         let every = row.every_ms.map(|ms| humantime::format_duration(Duration::from_millis(ms)).to_string());
-        let [target, every] = [row.target, every].map(|text| text.unwrap_or_else(|| "-".to_owned()));
+        let time = policy.as_ref().and_then(|policy| policy.time.as_ref());
+        let every =
+            every.map(|every| time.map_or_else(|| every.clone(), |time| format!("{every} at {time}")));
+        let keeps = policy.map(|policy| policy.retention.to_string());
+        let [target, every, keeps] =
+            [row.target, every, keeps].map(|text| text.unwrap_or_else(|| "-".to_owned()));
         let state = row.line[row.name.len()..].trim_start().to_owned();
-        lines.push(vec![row.name, row.machine, target, every, state]);
+        lines.push(vec![row.name, row.machine, target, every, keeps, state]);
     }
     if backups.jobs.is_empty() && !common.quiet {
         tell!("gossamer: {NO_JOBS}");
@@ -146,7 +163,7 @@ async fn request(common: &Common, client: &Client, job: &BackupJob) -> Result<Ba
                 bar.set(progress.done_bytes, progress.total_bytes);
                 heard = Instant::now();
             }
-            Some((Attendance::Gone, Some(problem))) => {
+            Some((Attendance::Gone, Some(problem))) if heard.elapsed() > REPORT_DELAY => {
                 return Err(Failure::new(UNAVAILABLE, format!("backup {name}: {problem}")));
             }
             _ => {}
@@ -189,9 +206,7 @@ fn print(common: &Common, name: &str, run: &BackupRun, began: Instant) -> Result
 pub(super) async fn remove(common: &Common, name: &str) -> Result<(), Failure> {
     let client = own_client(common).await?;
     client.change_backup(&find(&client.backups().await?, name)?, Kind::Remove(true)).await?;
-    let done = format!(
-        "ended the job {name}; its backups stay in the target, and only your copy of the key opens them"
-    );
+    let done = format!("ended the job {name}; its backups stay in the target, so keep their key");
     confirm(common, &serde_json::json!({ "name": name, "removed": true }), &done)
 }
 

@@ -1,6 +1,7 @@
 //! `gossamer backup`.
 //!
 //! - With the cluster: [`add`], and [`jobs`] for `run`, `ls`, `rm` and `resume`
+//! - On the job's machine: [`set`], [`key`] and [`prune`]; [`policy`] shows what a job does
 //! - Without it: [`inspect`] for `ls TARGET` and `check`, [`get`] with its [`origin`], and [`restore`]
 //! - [`opened`]: finds the job or target that was typed
 
@@ -8,9 +9,13 @@ mod add;
 mod get;
 mod inspect;
 mod jobs;
+mod key;
 mod opened;
 mod origin;
+mod policy;
+mod prune;
 mod restore;
+mod set;
 
 pub(super) use jobs::JobRow;
 
@@ -20,6 +25,12 @@ use crate::failure::Failure;
 pub(super) async fn run(common: &Common, action: BackupAction) -> Result<(), Failure> {
     match action {
         BackupAction::Add(add) => Box::pin(add::run(common, add)).await,
+        BackupAction::Set(set) => Box::pin(set::run(common, set)).await,
+        BackupAction::Key { name, key_file, dir } => key::run(common, &name, key_file.as_deref(), dir),
+        BackupAction::Prune { name, dry_run, dir } => {
+            let mode = if dry_run { prune::Mode::List } else { prune::Mode::Remove };
+            Box::pin(prune::run(common, &name, mode, dir)).await
+        }
         BackupAction::Run { name } => Box::pin(jobs::run(common, name)).await,
         BackupAction::Ls { target: None, access } => Box::pin(jobs::list(common, &access)).await,
         BackupAction::Ls { target: Some(target), access } => {

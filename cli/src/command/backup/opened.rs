@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use gossamer_backup::format::{BackupId, Manifest};
 use gossamer_backup::target::{Credentials, Location, S3Address, Target};
-use gossamer_backup::{Error, Key, Meter, Repository};
+use gossamer_backup::{Choice, Error, Key, Meter, Repository};
 use gossamer_client::Progress;
 use gossamer_machine::backup::Job;
 use gossamer_machine::{credentials, folders, place};
@@ -28,11 +28,16 @@ const MAX_CA_BYTES: usize = 1 << 20;
 /// A target that a command works on.
 pub(super) struct Opened {
     pub(super) location: Location,
-    meter: Meter,
+    pub(super) meter: Meter,
     quiet: bool,
 }
 
 impl Opened {
+    /// Touches nothing yet.
+    pub(super) fn new(common: &Common, location: Location) -> Opened {
+        Opened { location, meter: Meter::default(), quiet: common.quiet }
+    }
+
     /// Opens a job of this machine, or else a folder or URL.
     pub(super) async fn typed(
         common: &Common,
@@ -65,7 +70,7 @@ impl Opened {
         location: Location,
         key: Key,
     ) -> Result<(Opened, Repository), Failure> {
-        let opened = Opened { location, meter: Meter::default(), quiet: common.quiet };
+        let opened = Opened::new(common, location);
         let target = Target::open(&opened.location, opened.meter.clone())
             .await
             .map_err(|error| opened.failure(&error))?;
@@ -78,30 +83,17 @@ impl Opened {
         repository: Repository,
         at: Option<&str>,
     ) -> Result<(Manifest, Repository), Failure> {
-        let (all, repository) =
-            self.blocking("listing", move || Ok((repository.backups()?, repository))).await?;
-        let (Some(oldest), Some(newest)) = (all.first(), all.last()) else {
-            return Err(self.failure(&Error::NoBackup));
+        let choice = match at.map(|at| (at, BackupId::parse(at))) {
+            None | Some(("now", _)) => Choice::Newest,
+            Some((_, Some(id))) => Choice::Named(id),
+            Some((at, None)) => Choice::UpTo(
+                time::past(at).map_err(|error| Failure::new(USAGE, format!("--at {at}: {error}")))?,
+            ),
         };
-        let id = match at.map(|at| (at, BackupId::parse(at))) {
-            None | Some(("now", _)) => *newest,
-            Some((_, Some(id))) if all.contains(&id) => id,
-            Some((_, Some(id))) => {
-                return Err(Failure::new(NOT_FOUND, format!("{} has no backup {id}", self.location)));
-            }
-            Some((at, None)) => {
-                let unix_ms =
-                    time::past(at).map_err(|error| Failure::new(USAGE, format!("--at {at}: {error}")))?;
-                let too_early = || {
-                    Failure::new(
-                        COMPACTED,
-                        format!("--at {at}: the oldest backup is of {}", time::shown(oldest.unix_ms())),
-                    )
-                };
-                *all.iter().rfind(|id| id.unix_ms() <= unix_ms).ok_or_else(too_early)?
-            }
-        };
-        self.blocking("listing", move || Ok((repository.manifest(id)?, repository))).await
+        self.blocking("listing", move || {
+            Ok((repository.manifest(repository.history()?.choose(choice)?)?, repository))
+        })
+        .await
     }
 
     /// Runs work on the target on another thread, so that signals are heard meanwhile.
@@ -129,14 +121,25 @@ impl Opened {
 
     pub(super) fn failure(&self, error: &Error) -> Failure {
         let (code, next) = match error {
-            Error::Unmounted | Error::Emptied | Error::NoBucket | Error::NoBackup => (NOT_FOUND, ""),
+            Error::Unmounted
+            | Error::Emptied
+            | Error::NoBucket
+            | Error::NoBackup
+            | Error::NoSuchBackup(_) => (NOT_FOUND, ""),
             Error::WrongKey
             | Error::OtherCluster(_)
             | Error::Foreign
             | Error::Newer
             | Error::Credentials(_)
-            | Error::Denied => (REFUSED, ""),
-            Error::Damaged(_) => (FAILED, "; --at chooses an older backup"),
+            | Error::InsideCluster
+            | Error::Denied(_) => (REFUSED, ""),
+            Error::TooEarly(oldest) => {
+                return Failure::new(
+                    COMPACTED,
+                    format!("--at: the oldest backup is of {}", time::shown(oldest.unix_ms())),
+                );
+            }
+            Error::Damaged(_) | Error::NewestUnknown { .. } => (FAILED, "; --at chooses an older backup"),
             Error::RowsLost => (
                 FAILED,
                 "; --at chooses an older backup, and `backup get` fetches the files that are still listed",
@@ -205,8 +208,23 @@ pub(super) fn data_folders(common: &Common, access: &BackupAccess) -> Result<Vec
 }
 
 pub(super) fn own_job(common: &Common, name: &str, access: &BackupAccess) -> Result<Option<Job>, Failure> {
+    Ok(find_own_job(common, name, access)?.map(|(_, job)| job))
+}
+
+/// Returns a job of this machine, with its data folder.
+pub(super) fn find_own_job(
+    common: &Common,
+    name: &str,
+    access: &BackupAccess,
+) -> Result<Option<(PathBuf, Job)>, Failure> {
     if !is_name(name) {
         return Ok(None);
     }
-    Ok(data_folders(common, access)?.iter().find_map(|dir| Job::read(dir, name).transpose()).transpose()?)
+    let read = |dir: PathBuf| Job::read(&dir, name).map(|job| job.map(|job| (dir, job))).transpose();
+    Ok(data_folders(common, access)?.into_iter().find_map(read).transpose()?)
+}
+
+pub(super) fn no_own_job(name: &str) -> Failure {
+    let next = "run this on the job's machine, which `gossamer backup ls` names, as a user who can read its data folder (sudo, --dir DIR)";
+    Failure::new(NOT_FOUND, format!("this machine has no backup job {name}: {next}"))
 }

@@ -105,5 +105,8 @@ fn advise(Outcome { cluster, unix_ms, dir, files, bytes, seconds, .. }: &Outcome
     tell!(
         "- Lifecycle rules and the expiry of snapshots wait for `gossamer backup resume`. Mirrors are paused."
     );
-    tell!("- No backups are made until `gossamer backup add NAME TARGET --key-file FILE`.");
+    tell!(
+        "- No backups are made until `gossamer backup add NAME TARGET --key-file FILE`, which takes over their options."
+    );
+    tell!("  Leave that out in a rehearsal: it would take the target from the real cluster.");
 }

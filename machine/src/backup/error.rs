@@ -1,0 +1,55 @@
+//! Why a backup job is not added.
+
+use std::path::PathBuf;
+
+use gossamer_client::{AskError, DescribeError, Kind};
+
+/// Why a job is not added, or gets no further disk.
+#[derive(Debug, thiserror::Error)]
+#[allow(missing_docs, reason = "the messages describe the variants")]
+pub enum JobError {
+    #[error("{0} lies in the data folder, and would be lost with it")]
+    InDataFolder(PathBuf),
+    #[error("{0} does not exist: is its disk mounted?")]
+    NoParent(PathBuf),
+    #[error(
+        "there is a backup job {0} already; on its machine, `gossamer backup set {0}` changes it, `gossamer backup key {0}` prints its \
+         key, and `add` with its path and --key-file gives it a further disk"
+    )]
+    Exists(String),
+    #[error("a further disk gets the options that the job {0} has; `gossamer backup set {0}` changes them")]
+    OtherOptions(String),
+    #[error(
+        "a further disk needs level 4, to which `gossamer config set level now` lets the cluster rise; or replace the job, with \
+         `gossamer backup rm {0}` and this command"
+    )]
+    DiskNeedsLevel(String),
+    #[error("the job {0} writes to this target; `gossamer backup rm {0}` ends it")]
+    Taken(String),
+    #[error(transparent)]
+    Target(#[from] gossamer_backup::Error),
+    #[error(transparent)]
+    Machine(#[from] crate::Error),
+    #[error(transparent)]
+    Cluster(#[from] AskError),
+    #[error(transparent)]
+    Description(#[from] DescribeError),
+}
+
+impl JobError {
+    /// The kind of this error.
+    pub fn kind(&self) -> Kind {
+        match self {
+            JobError::InDataFolder(_) => Kind::Usage,
+            JobError::NoParent(_) => Kind::NotFound,
+            JobError::Exists(_)
+            | JobError::OtherOptions(_)
+            | JobError::DiskNeedsLevel(_)
+            | JobError::Taken(_) => Kind::Refused,
+            JobError::Target(_) => Kind::Failed,
+            JobError::Machine(error) => error.kind(),
+            JobError::Cluster(error) => error.kind(),
+            JobError::Description(error) => error.kind(),
+        }
+    }
+}
