@@ -1,15 +1,35 @@
-//! What users do with the store, once for the command line and the page. This crate prints nothing, and asks nobody.
+//! What users do with the store, once for the command line and the page (ADR 81). This crate prints nothing, and asks nobody.
 //!
 //! # Layout
+//! - [`copy`], [`remove`], [`undo`], [`rollback`]: each makes a `Plan`, which the caller shows or confirms, and then runs it. An
+//!   [`Observer`] gets each step, and the [`Outcome`] has the failures
+//! - `names`: reads many names; `clash`: finds files that would have the name of a folder; [`condition`]: checks one for a dry run
 //! - [`health`], [`settings`], [`rights`]: the texts that people read about the cluster, and the input that they type
 //! - [`text`]: names, sizes and durations, as they are typed and shown
+//!
+//! # Invariants
+//! - Making a plan changes nothing.
+//! - Memory does not grow with the number of files in a folder.
+//! - A run stops when its future is dropped. The same action then does the rest.
+//!
+//! # What it does not guarantee
+//! - A run is not atomic, unless it moves one folder in one step.
 
+mod clash;
+pub mod condition;
+pub mod copy;
 pub mod health;
+mod names;
+mod outcome;
+pub mod remove;
 pub mod rights;
+pub mod rollback;
 pub mod settings;
 pub mod text;
+pub mod undo;
 
 pub use gossamer_sync::{Error, Failures};
+pub use outcome::{Observer, Outcome};
 
 /// The error for input that can never work.
 fn usage(why: impl std::fmt::Display) -> Error {

@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use gossamer_actions::rollback::Lease;
 use gossamer_client::history::TemporarySnapshot;
 use tokio::sync::Mutex;
 use tokio::time::timeout;
@@ -11,12 +12,13 @@ use tokio::time::timeout;
 use crate::failure::Failure;
 use crate::undo_line::UndoLine;
 
-/// How long the end of a command waits for the cluster. A snapshot that is not released in time expires by itself.
+/// How long the end of a command waits for the cluster. A snapshot or lease that is not released in time expires by itself.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The last step of a command.
 pub(crate) enum Step {
     Release(TemporarySnapshot),
+    EndLease(Lease),
     Tell(UndoLine),
 }
 
@@ -40,8 +42,10 @@ impl Epilogue {
         if let Some(Step::Tell(line)) = &*step {
             line.tell(&ended, TIMEOUT).await;
         }
-        if let Some(Step::Release(snapshot)) = step.take() {
-            let _ = timeout(TIMEOUT, snapshot.release()).await;
+        match step.take() {
+            Some(Step::Release(snapshot)) => drop(timeout(TIMEOUT, snapshot.release()).await),
+            Some(Step::EndLease(lease)) => drop(timeout(TIMEOUT, lease.end()).await),
+            Some(Step::Tell(_)) | None => {}
         }
         ended
     }

@@ -4,16 +4,18 @@ use std::fmt::Display;
 use std::path::Path;
 
 use gossamer_client::folders::TakenError;
-use gossamer_client::{GetError, Kind, ListError, StatError};
+use gossamer_client::{AskError, CopyError, DeleteError, GetError, Kind, ListError, StatError};
 
 /// The failure of one of many items, or of all. Its texts contain names as they are, so they are not safe for a terminal.
-#[derive(Debug, thiserror::Error)]
+#[derive(Clone, Debug, thiserror::Error)]
 #[error("{message}")]
 pub struct Error {
     /// What it means to a program.
     pub kind: Kind,
     /// Whether a past state was read that is no longer complete.
     pub is_gone: bool,
+    /// Whether another file or folder, or a newer version, was in the way.
+    pub is_conflict: bool,
     /// What has failed, and why.
     pub message: String,
     /// The lines of a list that the message announces.
@@ -30,7 +32,12 @@ impl Error {
     /// A failure of any kind.
     pub fn new(kind: Kind, message: impl Display) -> Self {
         let (message, details, cause) = (message.to_string(), Box::default(), String::new());
-        Error { kind, is_gone: false, message, details, name: None, path: None, cause }
+        Error { kind, is_gone: false, is_conflict: false, message, details, name: None, path: None, cause }
+    }
+
+    /// A failure because of what else is in the store.
+    pub fn conflict(message: impl Display) -> Self {
+        Error { is_conflict: true, ..Error::new(Kind::Failed, message) }
     }
 
     /// A failure whose cause, `why`, other items may share.
@@ -70,26 +77,30 @@ impl Error {
     }
 }
 
-impl From<ListError> for Error {
-    fn from(error: ListError) -> Self {
-        Error { is_gone: error.is_gone(), ..Error::new(error.kind(), &error) }
-    }
+/// Converts the errors of operations that can read the past.
+macro_rules! from_reads {
+    ($($error:ty),+) => {$(
+        impl From<$error> for Error {
+            fn from(error: $error) -> Self {
+                Error { is_gone: error.is_gone(), ..Error::new(error.kind(), &error) }
+            }
+        }
+    )+};
 }
 
-impl From<GetError> for Error {
-    fn from(error: GetError) -> Self {
-        Error { is_gone: error.is_gone(), ..Error::new(error.kind(), &error) }
-    }
-}
+from_reads!(AskError, CopyError, GetError, ListError, StatError);
 
-impl From<StatError> for Error {
-    fn from(error: StatError) -> Self {
-        Error { is_gone: error.is_gone(), ..Error::new(error.kind(), &error) }
+impl From<DeleteError> for Error {
+    fn from(error: DeleteError) -> Self {
+        Error::new(error.kind(), &error)
     }
 }
 
 impl From<TakenError> for Error {
     fn from(error: TakenError) -> Self {
-        Error::new(error.kind(), &error)
+        match error {
+            TakenError::Folder { .. } | TakenError::File { .. } => Error::conflict(error),
+            error => Error::new(error.kind(), &error),
+        }
     }
 }

@@ -1,5 +1,7 @@
-//! Rights of keys and links.
+//! Rights of keys and links: as they are typed, and when the names that they are bound to change.
 
+mod bound;
 mod typed;
 
+pub use bound::{BoundRight, find_folder_links, find_left_behind, take_along};
 pub use typed::{TypedRights, date, scope};

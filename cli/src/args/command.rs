@@ -10,9 +10,9 @@ use super::disk::Disk;
 use super::history::{History, Past};
 use super::people::{Connect, Invite, SessionAction};
 use super::{
-    Bench, Chat, Config, Cp, Dev, Discover, Doctor, Drip, Du, Find, Get, Hook, Key, Link, Ls, Mirror, Node,
-    Nodes, Ping, Pub, Put, Queue, Recover, Relay, Rescue, Rm, Stat, Status, Sub, Sync, Token, Up, Verify,
-    Watch,
+    Bench, Chat, Config, Cp, Dev, Discover, Doctor, Drip, Du, Find, Get, Hook, Key, Link, Ls, Mirror, Mv,
+    Node, Nodes, Ping, Pub, Put, Queue, Recover, Relay, Rescue, Rm, Stat, Status, Sub, Sync, Token, Up,
+    Verify, Watch,
 };
 
 #[derive(Subcommand, Debug)]
@@ -133,9 +133,10 @@ pub(crate) enum Command {
         override_usage = "gossamer mv [OPTIONS] NAME NAME\n       gossamer mv [OPTIONS] NAME... FOLDER/",
         after_help = "Examples:\n  gossamer mv photo.jpg trips/2026/rome.jpg\n  gossamer mv -r trips/2026 archive/          (archive/2026/...)\n  \
         gossamer mv -r trips/2026/ archive/         (its contents: archive/...)\n\n\
-        Each file is moved in one step. So is a folder of up to 10,000 names that gets a new name in its bucket. No data is transferred."
+        Each file is moved in one step. So is a folder of up to 10,000 names that gets a new name in its bucket. No data is transferred.\n\
+        Links and rights stay with the old name, unless you agree to take them along."
     )]
-    Mv(Cp),
+    Mv(Mv),
     /// Remove files and folders
     #[command(
         after_help = "Examples:\n  gossamer rm photo.jpg trips/2026/rome.jpg\n  gossamer rm -r trips/2026/      \

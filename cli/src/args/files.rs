@@ -199,6 +199,15 @@ pub(crate) struct Cp {
 }
 
 #[derive(Args, Debug)]
+pub(crate) struct Mv {
+    #[command(flatten)]
+    pub(crate) cp: Cp,
+    /// Take links and the rights of keys along, without asking
+    #[arg(long)]
+    pub(crate) with_rights: bool,
+}
+
+#[derive(Args, Debug)]
 pub(crate) struct Rm {
     /// Files to remove, with -r also folders
     #[arg(value_name = "NAME", required = true)]

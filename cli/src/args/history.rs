@@ -21,17 +21,25 @@ pub(crate) enum History {
         after_help = "Examples:\n  gossamer undo trips/a.jpg                (its previous content)\n  \
         gossamer undo trips/a.jpg --version 812  (see `gossamer ls --versions`)\n  \
         gossamer undo trips/ --since 14:05       (what was deleted; asks first)\n  \
-        gossamer undo trips/ --since 2h --replace     (and what was overwritten)\n\n\
-        It transfers no data and deletes nothing. Without --since, a folder gets back all that `gossamer ls --deleted` shows.\n\
+        gossamer undo trips/ --since 14:05 --replace  (and what was overwritten)\n\n\
+        It transfers no data and deletes nothing. For a database or a git repository, use `gossamer rollback`.\n\
+        Without --since, a folder gets back all that `gossamer ls --deleted` shows.\n\
         Exit code 7: undo does not reach back that far."
     )]
     Undo(Undo),
+    /// Make a folder exactly as it was
+    #[command(after_help = "Examples:\n  gossamer rollback app/ --to 14:05      (asks first)\n  \
+        gossamer rollback app/ --to before     (a snapshot)\n  gossamer rollback app/ --to 2h --dry-run\n\n\
+        It also removes files that were added since. First it takes a snapshot, and prints the command that returns to it.\n\
+        Stop the programs that use the folder. Nobody else can write there meanwhile.\n\
+        Exit code 6: a mount has the folder, or has locked a file. 7: that state is no longer complete.")]
+    Rollback(Rollback),
     /// Keep files as they are now, to read or restore them later
     #[command(
         subcommand,
         disable_help_subcommand = true,
         after_help = "Examples:\n  gossamer snapshot add before trips/ --for 30d\n  gossamer snapshot ls\n  \
-        gossamer get -r --at before trips/ out\n  gossamer undo trips/ --since before --replace\n  gossamer snapshot rm before\n\n\
+        gossamer get -r --at before trips/ out\n  gossamer rollback trips/ --to before\n  gossamer snapshot rm before\n\n\
         A snapshot takes no space until files are replaced or deleted."
     )]
     Snapshot(SnapshotAction),
@@ -102,10 +110,29 @@ pub(crate) struct Undo {
     /// Also what was overwritten or moved away since then
     #[arg(long, requires = "since", overrides_with = "replace")]
     pub(crate) replace: bool,
+    /// Also journals, lock files and others that a mount made since then, and soon removed
+    #[arg(long, requires = "since")]
+    pub(crate) all: bool,
     /// Do not ask
     #[arg(short, long, overrides_with = "yes")]
     pub(crate) yes: bool,
     /// Only show what would be brought back
+    #[arg(short = 'n', long)]
+    pub(crate) dry_run: bool,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct Rollback {
+    /// A folder or bucket; / is everything
+    #[arg(value_name = "FOLDER/")]
+    pub(crate) folder: String,
+    /// A time (14:05, 2h, yesterday), a log index or a snapshot
+    #[arg(long, value_name = "MOMENT", value_parser = since)]
+    pub(crate) to: Since,
+    /// Do not ask
+    #[arg(short, long, overrides_with = "yes")]
+    pub(crate) yes: bool,
+    /// Only show what would change
     #[arg(short = 'n', long)]
     pub(crate) dry_run: bool,
 }

@@ -42,9 +42,9 @@ pub(crate) use command::Command;
 pub(crate) use copies::DrainNode;
 pub(crate) use disk::{Disk, DiskAction};
 pub(crate) use drip::{Drip, DripAccess, DripAction, DripAt, DripServe};
-pub(crate) use files::{Choice, Cp, Du, Find, Get, Link, Ls, Put, Rescue, Rm, Stat, Sync, Verify, Watch};
+pub(crate) use files::{Choice, Cp, Du, Find, Get, Link, Ls, Mv, Put, Rescue, Rm, Stat, Sync, Verify, Watch};
 pub(crate) use history::{
-    At, Bucket, History, Keep, Lock, Past, Purge, Since, SnapshotAction, Undo, Versioning, When,
+    At, Bucket, History, Keep, Lock, Past, Purge, Rollback, Since, SnapshotAction, Undo, Versioning, When,
 };
 pub(crate) use import::Import;
 pub(crate) use mount::{Mount, Share};

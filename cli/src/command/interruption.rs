@@ -23,6 +23,9 @@ pub(super) fn message(command: &Command) -> &'static str {
         {
             PARTLY_DONE
         }
+        Command::History(History::Rollback(_)) => {
+            "interrupted; the folder may be a mixture; repeat the command, with the log index above in place of a time"
+        }
         Command::History(History::Undo(_)) => {
             "interrupted; files may still be brought back, see `gossamer ls --versions`"
         }

@@ -18,7 +18,6 @@ mod disk;
 mod doctor;
 mod drip;
 mod drop_lost;
-mod dry_run;
 mod du;
 mod exposure;
 mod find;
@@ -38,6 +37,7 @@ mod manual;
 mod mirror;
 mod mount;
 mod mounts;
+mod moved_rights;
 mod nodes;
 mod noise;
 mod other_clusters;
@@ -226,7 +226,9 @@ async fn run_client(mut common: Common, mut command: Command) -> Result<(), Fail
         Command::Find(find) => find::run(common, find).await,
         Command::Stat(stat) => stat::run(common, stat).await,
         Command::Cp { cp, past } => cp::run(common, cp, cp::Mode::Copy(past)).await,
-        Command::Mv(mv) => cp::run(common, mv, cp::Mode::Move).await,
+        Command::Mv(mv) => {
+            Box::pin(cp::run(common, mv.cp, cp::Mode::Move { with_rights: mv.with_rights })).await
+        }
         Command::Rm(rm) => rm::run(common, rm).await,
         Command::History(command) => Box::pin(history::run(common, command)).await,
         Command::Link(link) => link::run(common, link).await,

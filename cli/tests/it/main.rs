@@ -7,6 +7,7 @@ mod cluster;
 mod content;
 mod drip;
 mod faults;
+mod front_ends;
 mod history;
 mod hooks;
 mod lan;

@@ -2,7 +2,7 @@
 
 import { ask as request, query } from './api.js';
 import { offerUndo, prospect, retainedFor } from './deleted.js';
-import { ask, field } from './dialog.js';
+import { ask, field, open } from './dialog.js';
 import { el } from './elements.js';
 import { bytes, counted, encoded, last, number, parent } from './format.js';
 
@@ -54,11 +54,37 @@ function change({ act, ...question }, done) {
   return asked;
 }
 
+/**
+ * Whether links and rights are to follow a move. If there are any, it first names them in the dialog, and fails until the user has seen that.
+ * @param {string} from
+ * @param {string} to
+ * @param {HTMLDialogElement} dialog
+ * @returns {Promise<boolean>}
+ */
+async function askAboutRights(from, to, dialog) {
+  const move = JSON.stringify([from, to]);
+  const asked = dialog.querySelector('.left-behind');
+  if (asked?.dataset.move === move) return Boolean(asked.querySelector('input')?.checked);
+  asked?.remove();
+  const rights = await request('GET', `/api/left-behind${query({ from, to })}`);
+  if (!rights.length) return false;
+  const names = (some) => [...new Set(some.map((right) => (right.is_link ? `a link to ${last(right.name)}` : right.key)))].join(', ');
+  const following = rights.filter((right) => right.can_follow);
+  const staying = rights.filter((right) => !right.can_follow);
+  const question = el('div.left-behind', {},
+    following.length > 0 && el('label', {}, el('input', { type: 'checkbox', checked: true }), ` Keep the access of ${names(following)}`),
+    staying.length > 0 && el('p', {}, `${to} exists already, so these get no access to it: ${names(staying)}.`));
+  question.dataset.move = move;
+  dialog.querySelector('.error').before(question);
+  throw new Error(`${last(from)} is shared. Press the button again to go on.`);
+}
+
 /** Moves one file or folder, and asks before it replaces another. */
 async function relocate(send, from, to, dialog) {
   if (from === to) return;
+  const with_rights = await askAboutRights(from, to, dialog);
   try {
-    await send('/api/move', { from, to, replace: dialog.dataset.replace === to });
+    await send('/api/move', { from, to, replace: dialog.dataset.replace === to, with_rights });
     // The user has agreed to one replacement. Among the results of a search, the next file may have the same name.
     delete dialog.dataset.replace;
   } catch (problem) {
@@ -120,7 +146,10 @@ export function remove(items, done) {
   const outlook = el('p.outlook', {});
   const retained = retainedFor(names);
   retained.then((ms) => { outlook.textContent = prospect(ms); });
+  // What is written while the question is open stays.
+  const asked = request('GET', `/api/retained${query({ name: names[0] })}`).catch(() => ({}));
   let since;
+  const linked = [];
   const counting = new AbortController();
   const { dialog, go } = change({
     title: single ? `Delete ${single}?` : `Delete ${number(items.length)} things?`, button: 'Delete', danger: true,
@@ -129,8 +158,12 @@ export function remove(items, done) {
       // Once deleting has begun, the count would be too low.
       counting.abort();
       for (let start = 0; start < names.length; start += DELETED) {
-        const answer = await send('/api/delete', { names: names.slice(start, start + DELETED) });
+        const answer = await send('/api/delete', { names: names.slice(start, start + DELETED), counted_at: (await asked).index });
         since ??= answer.since;
+        linked.push(...answer.linked_folders);
+      }
+      if (linked.length) {
+        open('Links stay', el('p', {}, `The links to ${[...new Set(linked)].join(', ')} show whatever is stored there later, until they are ended.`));
       }
       if (since && await retained) offerUndo(names, since, done);
     },

@@ -39,11 +39,15 @@ export function prospect(ms) {
  */
 async function undo(names, since) {
   let restored = 0;
+  let shortLived = 0;
   for (let start = 0; start < names.length; start += NAMES_PER_REQUEST) {
     const some = names.slice(start, start + NAMES_PER_REQUEST);
-    restored += (await ask('POST', '/api/undo', { names: some, since }, { timeout: UNDO_MS })).restored;
+    const answer = await ask('POST', '/api/undo', { names: some, since }, { timeout: UNDO_MS });
+    restored += answer.restored;
+    shortLived += answer.short_lived;
   }
-  return `${counted(restored, 'file is', 'files are')} back.`;
+  const warning = shortLived ? ` ${counted(shortLived, 'of them was', 'of them were')} short-lived, like journals and lock files, which can damage a database.` : '';
+  return `${counted(restored, 'file is', 'files are')} back.${warning}`;
 }
 
 /**

@@ -1,4 +1,4 @@
-/** A folder as it was, at a time or in a snapshot. Nothing in it can be changed. */
+/** A folder as it was, at a time or in a snapshot. */
 
 import { ask as request, query } from './api.js';
 import { ask, field, open } from './dialog.js';
@@ -6,6 +6,7 @@ import { download } from './download.js';
 import { el, say } from './elements.js';
 import { bytes, last, moment, parent, second } from './format.js';
 import { Lines } from './lines.js';
+import { rollBack } from './rollback.js';
 import { may } from './session.js';
 import { look, restore } from './versions.js';
 
@@ -119,7 +120,9 @@ function browse(top, { at, unix_ms }, changed) {
       });
     }
     if (prefix && !cursor.after && (found.length || prefix !== top)) {
-      found.unshift({ title: prefix, actions: [prefix !== top && ['Leave', () => show(parent(prefix))], ['Download', () => download(prefix, { at })]] });
+      /** @type {false | [string, () => unknown]} */
+      const rollback = may('own', prefix) && ['Roll back', () => rollBack(prefix, { at, unix_ms }, changed)];
+      found.unshift({ title: prefix, actions: [prefix !== top && ['Leave', () => show(parent(prefix))], ['Download', () => download(prefix, { at })], rollback] });
     }
     return { lines: found, next: next === null ? null : { after: next } };
   }, 'There was nothing here then.');

@@ -204,13 +204,7 @@ impl From<PutError> for Refusal {
 
 impl From<TakenError> for Refusal {
     fn from(error: TakenError) -> Self {
-        match error {
-            // Not [`RefusalKind::Exists`], because the page would offer to replace what is there.
-            TakenError::Folder { .. } | TakenError::File { .. } => {
-                Refusal::invalid(error.to_string()).with_status(StatusCode::CONFLICT)
-            }
-            error => Refusal::of(error.kind(), error.to_string()),
-        }
+        gossamer_actions::Error::from(error).into()
     }
 }
 
@@ -222,6 +216,11 @@ impl From<NameError> for Refusal {
 
 impl From<gossamer_actions::Error> for Refusal {
     fn from(error: gossamer_actions::Error) -> Self {
-        Refusal::of(error.kind, error.message)
+        match error {
+            _ if error.is_gone => Refusal::invalid(error.message).with_status(StatusCode::GONE),
+            // Not [`RefusalKind::Exists`], because the page would offer to replace what is there.
+            _ if error.is_conflict => Refusal::invalid(error.message).with_status(StatusCode::CONFLICT),
+            _ => Refusal::of(error.kind, error.message),
+        }
     }
 }

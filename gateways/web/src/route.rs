@@ -16,7 +16,7 @@ use percent_encoding::percent_decode_str;
 use crate::answer::{protect, status};
 use crate::assets;
 use crate::body::read_json;
-use crate::files::{archive, change, get, list, past, put, versions};
+use crate::files::{archive, change, get, list, past, put, rollback, versions};
 use crate::guard::{Cors, Guard};
 use crate::page::Page;
 use crate::proxy::Arrival;
@@ -203,14 +203,17 @@ impl Page {
             ("GET", "/api/files") => list::list(&past::viewer(client, call)?, call).await,
             ("GET", "/api/archive") => archive::archive(self, session, call, call.query("prefix")).await,
             ("POST", "/api/move") => {
-                change::rename(client, self.if_still_signed_in(call, read_json(body)).await?).await
+                Box::pin(change::rename(client, self.if_still_signed_in(call, read_json(body)).await?)).await
             }
             ("POST", "/api/delete") => {
-                change::delete(
-                    client,
-                    self.if_still_signed_in(call, self.read_long_json(session, Rights::WRITE, body)).await?,
-                )
-                .await
+                let delete =
+                    self.if_still_signed_in(call, self.read_long_json(session, Rights::WRITE, body)).await?;
+                Box::pin(change::delete(client, delete)).await
+            }
+            ("GET", "/api/left-behind") => Box::pin(change::list_left_behind(client, call)).await,
+            ("GET", "/api/rollback") => Box::pin(rollback::count(client, call)).await,
+            ("POST", "/api/rollback") => {
+                Box::pin(rollback::run(client, self.if_still_signed_in(call, read_json(body)).await?)).await
             }
             ("GET", "/api/retained") => versions::retained(client, call.query("name")).await,
             ("GET", "/api/deleted") => versions::deleted(client, call).await,

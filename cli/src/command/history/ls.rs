@@ -1,5 +1,6 @@
 //! `gossamer ls --deleted` and `ls --versions`: old records, also of subfolders, page by page.
 
+use gossamer_actions::undo::hint_if_off;
 use gossamer_client::history::{self, Bucket, HistorySelection, ListHistory, ListedVersion};
 use gossamer_client::json::File;
 use gossamer_client::{Client, Info, Modified};
@@ -8,7 +9,7 @@ use gossamer_proto::v1::{EndingKind, Retainer};
 use serde::Serialize;
 
 use super::lock::ShownLock;
-use super::{author, info, scopes, undo};
+use super::{author, info, scopes};
 use crate::args::{Common, Ls};
 use crate::failure::Failure;
 use crate::show::output::Output;
@@ -61,7 +62,7 @@ pub(crate) async fn run(common: &Common, client: &Client, ls: &Ls, prefix: &str)
     if !found && !common.quiet {
         let what = if ls.deleted { "deleted file" } else { "version" };
         let place = if prefix.is_empty() { String::new() } else { format!(" of {prefix}") };
-        tell!("gossamer: no {what}{place} is retained{}", undo::hint_if_off(client, prefix).await);
+        tell!("gossamer: no {what}{place} is retained{}", hint_if_off(client, prefix).await);
     }
     Ok(())
 }

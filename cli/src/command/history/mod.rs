@@ -1,6 +1,6 @@
 //! Commands about deleted files and old versions.
 //!
-//! - [`undo`], [`snapshot`], [`purge`], [`bucket`]: one command each; [`ls`]: `ls --deleted` and `ls --versions`
+//! - [`undo`], [`rollback`], [`snapshot`], [`purge`], [`bucket`]: one command each; [`ls`]: `ls --deleted` and `ls --versions`
 //! - [`view`]: `--at` and `--version` of the commands that read; [`lock`]: how object locks are shown; [`audit`]: rows of `audit`
 //! - [`keep`]: the question before undo is shortened
 
@@ -10,6 +10,7 @@ pub(super) mod keep;
 pub(super) mod lock;
 pub(super) mod ls;
 mod purge;
+mod rollback;
 mod snapshot;
 mod undo;
 pub(super) mod view;
@@ -27,6 +28,7 @@ use crate::show::size;
 pub(super) async fn run(common: &Common, command: History) -> Result<(), Failure> {
     match command {
         History::Undo(undo) => undo::run(common, undo).await,
+        History::Rollback(rollback) => Box::pin(rollback::run(common, rollback)).await,
         History::Snapshot(action) => snapshot::run(common, action).await,
         History::Purge(purge) => purge::run(common, purge).await,
         History::Bucket(bucket) => bucket::run(common, bucket).await,

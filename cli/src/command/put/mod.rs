@@ -14,6 +14,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::FileTypeExt;
 use std::path::{Path, PathBuf};
 
+use gossamer_actions::condition;
 use gossamer_client::{Client, Condition, FileSource, PutOptions};
 use gossamer_proto::limits::INLINE_BYTES;
 use gossamer_proto::typed::for_shell;
@@ -23,7 +24,7 @@ use serde::Serialize;
 
 use self::running::ChildCommand;
 use self::stream::Stream;
-use super::{client, dry_run, full_name};
+use super::{client, full_name};
 use crate::args::{Common, Put};
 use crate::copier::say;
 use crate::failure::{FAILED, Failure, USAGE};
@@ -222,7 +223,7 @@ async fn client_for(common: &Common, name: &str, put: &Put) -> Result<Option<Cli
     if !put.tree.choice.dry_run {
         return Ok(Some(client));
     }
-    dry_run::check(&client, name, condition(put)).await?;
+    condition::check(&client, name, condition(put)).await?;
     if common.json { say(common, "put", name) } else { show::line(name) }.map(|()| None)
 }
 

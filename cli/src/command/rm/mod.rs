@@ -4,11 +4,12 @@ mod folders;
 
 use std::cell::Cell;
 
+use gossamer_actions::condition;
 use gossamer_client::history::HistorySelection;
 use gossamer_client::{Client, Condition, DeleteError, StatError};
 use serde::Serialize;
 
-use super::{client, dry_run, full_entry, full_name};
+use super::{client, full_entry, full_name};
 use crate::args::{Common, Rm};
 use crate::failure::{Failure, NOT_FOUND, USAGE};
 use crate::failures::one_by_one;
@@ -57,7 +58,7 @@ async fn remove(client: &Client, name: &str, rm: &Rm) -> Result<u64, Failure> {
     let condition = rm.if_version.map(Condition::IfVersion);
     let failure = if rm.dry_run {
         match client.stat(name).await {
-            Ok(info) => return dry_run::check(client, name, condition).await.map(|()| info.version),
+            Ok(info) => return Ok(condition::check(client, name, condition).await.map(|()| info.version)?),
             Err(error @ StatError::NotFound(_)) => Failure::client(error.kind(), &error),
             Err(error) => return Err(Failure::client(error.kind(), &error)),
         }

@@ -1,6 +1,7 @@
-//! Undo, snapshots and `--at`. Tests with keys and released programs are in `lan::undo`.
+//! Undo, rollback, snapshots and `--at`. Tests with keys and released programs are in `lan::undo`.
 
 mod moments;
+mod rollback;
 mod settings;
 mod undo;
 
@@ -17,7 +18,7 @@ use crate::usage::User;
 /// A new cluster rises to its level shortly after it was founded.
 fn wait_for_history(cluster: &Cluster) {
     cluster.wait("the level", || {
-        (cluster.status()["level"].as_u64() >= Some(level::HISTORY.into())).then_some(())
+        (cluster.status()["level"].as_u64() >= Some(level::HIGHEST.into())).then_some(())
     });
 }
 

@@ -30,9 +30,10 @@ fn wait_level(clients: &Clients<'_>, level: u32) {
 fn after_a_writer_has_overwritten_a_folder() {
     let Some(lab) = Lab::start(2) else { return };
     let owner = lab.found("h1", "lab");
-    wait_level(&owner, level::HISTORY);
+    wait_level(&owner, level::ROLLBACK);
     let files = [("docs/a", 1, 100), ("docs/b", 2, 2 * MIB), ("docs/sub/c", 3, 100)];
     files.into_iter().for_each(|(name, seed, length)| owner.put("h2", name, seed, length));
+    let whole = types(&owner, "stat --json docs/sub/c").ok().json()[0]["version"].clone();
     let writer = key(&lab, &owner, "writer --read docs/ --write docs/");
     for seed in [8, 9] {
         files.into_iter().for_each(|(name, _, length)| writer.put("h2", name, seed, length));
@@ -55,9 +56,32 @@ fn after_a_writer_has_overwritten_a_folder() {
         types(&reader, line).exit(6);
     }
     types(&reader, "ls --at now").ok();
+    types(&writer, &format!("rollback docs/ --to {whole} --yes")).fails(6, "own");
 
     types(&writer, "undo docs/ --since 1h --replace --yes").ok();
     files.into_iter().for_each(|(name, seed, length)| reader.check("h2", name, seed, length));
+}
+
+/// A move names the rights that it leaves behind, and its advice works. A key takes along only what it may grant.
+#[test]
+fn rights_of_a_moved_folder() {
+    let Some(lab) = Lab::start(2) else { return };
+    let owner = lab.found("h1", "lab");
+    wait_level(&owner, level::ROLLBACK);
+    owner.put("h2", "docs/a/f", 1, 100);
+    let reader = key(&lab, &owner, "reader --read docs/a/");
+    let warned = types(&owner, "mv -r docs/a docs/b").ok().stderr;
+    types(&reader, "cat docs/b/f").exit(6);
+    types(&owner, warned.lines().last().unwrap().split_once(": gossamer ").expect(&warned).1).ok();
+    reader.check("h2", "docs/b/f", 1, 100);
+    types(&owner, "mv -r --with-rights docs/b docs/c").ok();
+    reader.check("h2", "docs/c/f", 1, 100);
+
+    let mover = key(&lab, &owner, "mover --own docs/c/ --read docs/ --write docs/");
+    types(&mover, "mv -r --with-rights docs/c/ docs/d/").fails(6, "left behind: the right of reader");
+    types(&reader, "cat docs/d/f").exit(6);
+    types(&owner, "link docs/d/").ok();
+    assert!(types(&owner, "rm -r --yes docs/").ok().stderr.contains("a link to docs/d/ stays"));
 }
 
 /// The file is larger than what a download fetches ahead, and is replaced while the download waits for its pipe.

@@ -10,7 +10,7 @@ from keys import ends_today, is_asked_again, settles, signs_in, signs_in_twice
 from long_folder import opens
 from pictures import browses, shares
 from previews import plays
-from undo import undoes
+from undo import rolls_back, undoes
 
 # Another server on the first machine: to a browser it is the same site.
 ELSEWHERE = "http://10.1.0.1:8000/"
@@ -88,7 +88,7 @@ with chromium() as browser:
         (forgets, browser), (ends_today, browser),
         (stores, anna), (finds, anna), (changes, anna), (gives, anna), (makes_folder, anna), (goes_on, anna), (recovers, anna), (plays, anna),
         (sign_in, ben, token), (talks, anna, ben), (settles, anna, ben), (types, anna), (keeps_out, anna), (remembers, anna),
-        (browses, anna), (shares, anna), (undoes, anna), (opens, anna, int(sys.argv[2])),
+        (browses, anna), (shares, anna), (undoes, anna), (rolls_back, anna), (opens, anna, int(sys.argv[2])),
     ]
     for step, *who in steps:
         began = time.monotonic()

@@ -69,3 +69,29 @@ def undoes(page):
     shown(page, "The version is restored.")
     page.keyboard.press("Escape")
     assert gossamer("cat", "try/a.txt") == b"first"
+
+
+def rolls_back(page):
+    gossamer("put", made("text", b"first"), "back/a/kept.txt")
+    gossamer("snapshot", "add", "whole", "back/")
+    gossamer("put", made("text", b"second"), "back/a/added.txt")
+    gossamer("key", "add", "guest", "--read", "back/a/")
+    visit(page, "files/back/")
+    press(page, "Actions for a")
+    press(page, "Rename")
+    page.get_by_label("New name").fill("b")
+    press(page, "Rename")
+    shown(page, "Keep the access of guest")
+    press(page, "Rename")
+    row(page, "b").wait_for()
+    assert b"back/b/" in gossamer("key", "ls")
+
+    press(page, "As it was")
+    press(page, "Open whole")
+    press(page, "Roll back back/")
+    shown(page, "1 file comes back, 2 newer files are deleted.")
+    press(page, "Roll back")
+    shown(page, "roll back to the snapshot before-rollback-")
+    for title in ("Rolled back", "As of", "as it was"):
+        page.get_by_role("dialog", name=title).get_by_role("button", name="Close").click()
+    assert gossamer("find", "back/") == b"back/a/kept.txt\n"

@@ -55,7 +55,7 @@ impl Dev {
         assert!(output.status.success(), "{command:?}\n{out}\n{error}");
     }
 
-    fn command(&self, args: &[&str]) -> Command {
+    pub(crate) fn command(&self, args: &[&str]) -> Command {
         let mut command = gossamer();
         command.args(args).args(["--queue", self.word(", queue server ", ',')]).current_dir(self.dir.path());
         command

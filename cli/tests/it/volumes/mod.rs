@@ -38,6 +38,6 @@ pub(crate) fn append(file: &File, content: &[u8]) -> Edit {
     }
 }
 
-async fn find(volume: &Volume, name: &str) -> File {
+pub(crate) async fn find(volume: &Volume, name: &str) -> File {
     volume.lookup(name, None).await.unwrap().0.unwrap()
 }

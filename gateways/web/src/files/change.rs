@@ -1,20 +1,18 @@
-//! Moves and removes files and whole folders. A folder is changed name by name. If that is interrupted, repeating the request finishes it;
-//! a move then needs `replace`.
+//! Moves and removes files and whole folders. If that is interrupted, repeating the request finishes it; a move then needs `replace`.
 
-use futures_util::{StreamExt, TryStreamExt, stream};
-use gossamer_client::folders::Beside;
-use gossamer_client::{Client, Condition, CopyError, DeleteError, Kind, Listing};
+use gossamer_actions::copy::{self, Existing, Item};
+use gossamer_actions::remove::{self, BareName};
+use gossamer_actions::rights::{BoundRight, find_folder_links, find_left_behind, take_along};
+use gossamer_client::{Client, Kind, Silent};
 use gossamer_proto::channel::Body;
-use gossamer_proto::limits::LIST_PAGE;
 use gossamer_proto::name::{self, is_folder};
 use hyper::{Response, StatusCode};
 use serde::{Deserialize, Serialize};
 
+use super::versions::index;
 use crate::answer::{json, status};
 use crate::refusal::{Refusal, RefusalKind};
-
-/// How many names are changed at a time. The leader writes these changes together.
-const CONCURRENT_CHANGES: usize = 64;
+use crate::route::Call;
 
 #[derive(Deserialize)]
 pub(crate) struct Move {
@@ -22,12 +20,26 @@ pub(crate) struct Move {
     to: String,
     #[serde(default)]
     replace: bool,
+    #[serde(default)]
+    with_rights: bool,
+}
+
+/// A link or right that a move would leave behind.
+#[derive(Serialize)]
+struct LeftBehind {
+    key: String,
+    is_link: bool,
+    name: String,
+    /// False if its folder is merged with another.
+    can_follow: bool,
 }
 
 #[derive(Deserialize)]
 pub(crate) struct Delete {
     #[serde(deserialize_with = "crate::body::names")]
     names: Vec<String>,
+    /// The log index at which the user was asked. What was written later stays.
+    counted_at: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -36,98 +48,56 @@ struct DeleteResponse {
     /// The log index before the deletion, for `/api/undo`. Absent at levels without undo.
     #[serde(skip_serializing_if = "Option::is_none")]
     since: Option<String>,
+    /// Removed folders whose links stay.
+    linked_folders: Vec<String>,
 }
 
+/// `GET /api/left-behind`.
+pub(crate) async fn list_left_behind(client: &Client, call: &Call) -> Result<Response<Body>, Refusal> {
+    let item = find_item(client, call.query("from"), call.query("to")).await?;
+    let shown = |right: BoundRight| LeftBehind {
+        is_link: right.is_link(),
+        can_follow: !right.is_merged,
+        key: right.key,
+        name: right.from,
+    };
+    Ok(json(&find_left_behind(client, &[item]).await?.into_iter().map(shown).collect::<Vec<_>>()))
+}
+
+/// `POST /api/move`.
 pub(crate) async fn rename(client: &Client, request: Move) -> Result<Response<Body>, Refusal> {
-    let Move { from, to, replace } = request;
-    if !is_folder(&from) {
-        name::check_copy(&from, &to)?;
-        client.check_free(&to).await?;
-        let condition = (!replace).then_some(Condition::IfAbsent);
-        client.rename(&from, &to, condition).await?;
-        return Ok(status(StatusCode::NO_CONTENT));
+    let Move { from, to, replace, with_rights } = request;
+    let item = find_item(client, &from, &to).await?;
+    let existing = if replace { Existing::Replace } else { Existing::Keep };
+    let plan = copy::Plan::make(client, vec![item], copy::Mode::Move, existing).await?;
+    if !replace && is_folder(&to) && client.has_folder(&to).await? {
+        return Err(Refusal::new(RefusalKind::Exists, format!("there is a folder {to} already")));
     }
-    name::check_scope(&from)?;
-    name::check_scope(&to)?;
-    if !is_folder(&to) {
-        return Err(Refusal::invalid(format!("a folder cannot get the name of a file; write {to}/")));
+    let rights = if with_rights { find_left_behind(client, plan.items()).await? } else { Vec::new() };
+    let mut outcome = plan.run(&Silent).await;
+    if outcome.failures.count() == 0 {
+        take_along(client, rights, &mut outcome.failures).await;
     }
-    // If one folder were inside the other, some files would be moved twice, and could replace others.
-    if to.starts_with(&from) {
-        return Err(Refusal::invalid("a folder cannot be moved into itself"));
-    }
-    if from.starts_with(&to) {
-        return Err(Refusal::invalid("a folder cannot replace one that it is in"));
-    }
-    if client.has_folder(&to).await? {
-        if !replace {
-            return Err(Refusal::new(RefusalKind::Exists, format!("there is a folder {to} already")));
+    outcome.into_result()?;
+    Ok(status(StatusCode::NO_CONTENT))
+}
+
+/// Unlike on the command line, only a name with a slash at its end is that of a folder.
+async fn find_item(client: &Client, from: &str, to: &str) -> Result<Item, Refusal> {
+    if is_folder(from) {
+        name::check_scope(from)?;
+        name::check_scope(to)?;
+        if !is_folder(to) {
+            return Err(Refusal::invalid(format!("a folder cannot get the name of a file; write {to}/")));
         }
-        Box::pin(check_merge(client, &from, &to)).await?;
-    }
-    client.check_free(&to).await?;
-    let mut is_there = false;
-    loop {
-        // What was moved is not listed again.
-        let (listed, more) = client.list(&from, "", LIST_PAGE).await?;
-        is_there |= !listed.is_empty();
-        let moves = listed.into_iter().map(|info| {
-            let target = format!("{to}{}", &info.name[from.len()..]);
-            move_one(client.clone(), info.name, target, replace)
-        });
-        stream::iter(moves).buffer_unordered(CONCURRENT_CHANGES).try_collect::<()>().await?;
-        if !more {
-            break;
-        }
-    }
-    if is_there {
-        Ok(status(StatusCode::NO_CONTENT))
     } else {
-        Err(Refusal::missing(format!("there is no folder {from}")))
+        name::check_copy(from, to)?;
     }
+    let item = Item::find(client, from, to).await?;
+    if item.from() == from { Ok(item) } else { Err(Refusal::missing(format!("there is no file {from}"))) }
 }
 
-/// Refuses to merge two folders if a file and a folder would then have the same name.
-async fn check_merge(client: &Client, from: &str, to: &str) -> Result<(), Refusal> {
-    let (mut coming, mut there) = (Listing::new(client, from), Listing::new(client, to));
-    let mut beside = Beside::default();
-    let mut ahead = there.next().await?;
-    while let Some(info) = coming.next().await? {
-        let name = format!("{to}{}", &info.name[from.len()..]);
-        while let Some(before) = ahead.take_if(|ahead| ahead.name <= name) {
-            check_next(&mut beside, &before.name)?;
-            ahead = there.next().await?;
-        }
-        check_next(&mut beside, &name)?;
-    }
-    while let Some(after) = ahead.take_if(|ahead| beside.may_matter(&ahead.name)) {
-        check_next(&mut beside, &after.name)?;
-        ahead = there.next().await?;
-    }
-    Ok(())
-}
-
-/// Refuses a name in a folder that has the name of an earlier file.
-fn check_next(beside: &mut Beside, name: &str) -> Result<(), Refusal> {
-    let Some(file) = beside.next(name) else { return Ok(()) };
-    let why = format!("{file} would be a file and, because of {name}, also a folder; rename one of them");
-    // Not `RefusalKind::Exists`, because the page would offer to replace what is there.
-    Err(Refusal::invalid(why).with_status(StatusCode::CONFLICT))
-}
-
-/// Moves one name of a folder. It may be gone by now.
-async fn move_one(client: Client, from: String, to: String, replace: bool) -> Result<(), Refusal> {
-    // A bucket cannot have a folder record. Such a record holds only a modification time, so it is just deleted.
-    if is_folder(&to) && name::check_entry(&to).is_err() {
-        return delete_one(client, from).await.map(drop);
-    }
-    let condition = (!replace && !is_folder(&to)).then_some(Condition::IfAbsent);
-    match client.rename(&from, &to, condition).await {
-        Ok(_) | Err(CopyError::NotFound(_)) => Ok(()),
-        Err(error) => Err(error.into()),
-    }
-}
-
+/// `POST /api/delete`. A name that does not exist counts as deleted.
 pub(crate) async fn delete(client: &Client, request: Delete) -> Result<Response<Body>, Refusal> {
     for name in &request.names {
         // An empty name would stand for everything.
@@ -136,36 +106,18 @@ pub(crate) async fn delete(client: &Client, request: Delete) -> Result<Response<
         }
         if is_folder(name) { name::check_scope(name)? } else { name::check(name)? }
     }
-    let (folders, files): (Vec<String>, Vec<String>) =
-        request.names.into_iter().partition(|name| is_folder(name));
     let since = match client.last_index().await {
         Err(error) if error.kind() == Kind::Refused => None,
         index => Some(index?.to_string()),
     };
-    let mut removed = delete_all(client, files).await?;
-    for folder in folders {
-        loop {
-            let (listed, more) = client.list(&folder, "", LIST_PAGE).await?;
-            removed += delete_all(client, listed.into_iter().map(|info| info.name).collect()).await?;
-            if !more {
-                break;
-            }
-        }
+    let mut plan = remove::Plan::make(client, &request.names, BareName::File).await?;
+    plan.failures.retain(|failure| failure.kind != Kind::NotFound);
+    if let Some(counted_at) = &request.counted_at {
+        plan.keep_newer_than(index(counted_at)?);
     }
-    Ok(json(&DeleteResponse { removed, since }))
-}
-
-/// Removes files concurrently, and returns how many existed.
-async fn delete_all(client: &Client, names: Vec<String>) -> Result<u64, Refusal> {
-    let deletes = names.into_iter().map(|name| delete_one(client.clone(), name));
-    let deleted: Vec<bool> = stream::iter(deletes).buffer_unordered(CONCURRENT_CHANGES).try_collect().await?;
-    Ok(deleted.into_iter().filter(|was_there| *was_there).count() as u64)
-}
-
-async fn delete_one(client: Client, name: String) -> Result<bool, Refusal> {
-    match client.delete(&name, None).await {
-        Ok(_) => Ok(true),
-        Err(DeleteError::NotFound(_)) => Ok(false),
-        Err(error) => Err(error.into()),
-    }
+    let folders: Vec<&str> = plan.folders.iter().map(|folder| folder.name.as_str()).collect();
+    let linked_folders =
+        find_folder_links(client, &folders).await?.into_iter().map(|(_, folder)| folder).collect();
+    let removed = plan.run(&Silent).await.into_result()?.files;
+    Ok(json(&DeleteResponse { removed, since, linked_folders }))
 }

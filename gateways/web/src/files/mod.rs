@@ -9,6 +9,7 @@ pub(crate) mod get;
 pub(crate) mod list;
 pub(crate) mod past;
 pub(crate) mod put;
+pub(crate) mod rollback;
 mod search;
 pub(crate) mod shared_folder;
 pub(crate) mod versions;

@@ -42,11 +42,15 @@ pub(crate) fn viewer(client: &Client, call: &Call) -> Result<Client, Refusal> {
     match (call.query("at"), call.number("version")?) {
         ("", None) => Ok(client.clone()),
         ("", Some(version)) => Ok(client.at_version(version)),
-        (at, None) => match serde_json::from_str(at) {
-            Ok((index, unix_ms, snapshot)) => Ok(client.at(Moment { index, unix_ms, snapshot })),
-            Err(_) => Err(Refusal::invalid("`at` is not a moment from /api/moment or /api/snapshots")),
-        },
+        (at, None) => Ok(client.at(read_moment(at)?)),
         _ => Err(Refusal::invalid("give either `at` or `version`")),
+    }
+}
+
+pub(super) fn read_moment(at: &str) -> Result<Moment, Refusal> {
+    match serde_json::from_str(at) {
+        Ok((index, unix_ms, snapshot)) => Ok(Moment { index, unix_ms, snapshot }),
+        Err(_) => Err(Refusal::invalid("`at` is not a moment from /api/moment or /api/snapshots")),
     }
 }
 

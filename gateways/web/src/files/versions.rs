@@ -1,10 +1,8 @@
 //! Lists deleted files and the versions of a file, brings them back, and locks them.
 
-use std::pin::pin;
-
-use futures_util::{StreamExt, TryStreamExt, stream};
+use gossamer_actions::undo::{Changes, Plan, Request, ShortLived, Source};
 use gossamer_client::history::{HistorySelection, ListHistory, ListedVersion};
-use gossamer_client::{Client, Condition, CopyError};
+use gossamer_client::{Client, Condition, Silent};
 use gossamer_proto::channel::Body;
 use gossamer_proto::history::bucket_of;
 use gossamer_proto::name::{self, is_folder};
@@ -19,14 +17,14 @@ use crate::route::Call;
 
 /// Number of entries in a page.
 const PAGE_ENTRIES: u32 = 200;
-/// How many of the files and folders in a request are brought back at a time.
-const CONCURRENT_NAMES: usize = 8;
 
 #[derive(Serialize)]
 struct Retained {
     keep_ms: u64,
     versioning: bool,
     locking: bool,
+    /// The present log index, as a text.
+    index: String,
 }
 
 #[derive(Serialize)]
@@ -77,6 +75,8 @@ pub(crate) struct Undo {
 #[derive(Serialize)]
 struct Undone {
     restored: u64,
+    /// How many of them a mount had removed soon after writing them, as it does with journals.
+    short_lived: u64,
 }
 
 #[derive(Deserialize)]
@@ -135,7 +135,7 @@ pub(crate) async fn retained(client: &Client, name: &str) -> Result<Response<Bod
     let bucket = client.bucket_history(bucket_of(name)).await?;
     let (versioning, locking) =
         (bucket.history.versioning() == Versioning::Enabled, bucket.history.locking.is_some());
-    Ok(json(&Retained { keep_ms: bucket.keep_ms, versioning, locking }))
+    Ok(json(&Retained { keep_ms: bucket.keep_ms, versioning, locking, index: bucket.index.to_string() }))
 }
 
 /// `GET /api/deleted`: the deleted files of a folder, and its folders that have some.
@@ -177,27 +177,22 @@ async fn page(client: &Client, call: &Call, list: ListHistory) -> Result<Respons
 /// `POST /api/undo`: brings back deleted files, and those of folders. It replaces nothing.
 pub(crate) async fn undo(client: &Client, undo: Undo) -> Result<Response<Body>, Refusal> {
     let since = undo.since.as_deref().map(index).transpose()?;
-    let each = stream::iter(undo.names).map(|name| undo_one(client.clone(), name, since));
-    let counts: Vec<u64> = each.buffer_unordered(CONCURRENT_NAMES).try_collect().await?;
-    Ok(json(&Undone { restored: counts.iter().sum() }))
-}
-
-async fn undo_one(client: Client, scope: String, since: Option<u64>) -> Result<u64, Refusal> {
-    let list = ListHistory { since, ..selecting(HistorySelection::Deleted, &scope)? };
-    if scope.is_empty() {
-        return Err(Refusal::invalid("a name is empty"));
-    }
-    client.check_free(&scope).await?;
-    let (mut undoing, mut restored) = (pin!(client.undo(list)), 0);
-    while let Some(undone) = undoing.try_next().await? {
-        match undone.result {
-            Ok(_) => restored += u64::from(undone.entry.file.is_some_and(|file| !is_folder(&file.name))),
-            // Somebody has written the name meanwhile.
-            Err(CopyError::Condition { .. }) => {}
-            Err(error) => return Err(error.into()),
+    for name in &undo.names {
+        if name.is_empty() {
+            return Err(Refusal::invalid("a name is empty"));
         }
+        name::check_scope(name)?;
     }
-    Ok(restored)
+    let source = Source::History(since);
+    let request = Request {
+        scopes: undo.names,
+        source,
+        changes: Changes::Deletions,
+        short_lived: ShortLived::LeaveOut,
+    };
+    let plan = Plan::make(client, request).await?;
+    let restored = plan.run(&Silent).await.into_result()?.files;
+    Ok(json(&Undone { restored, short_lived: plan.count().short_lived }))
 }
 
 /// `POST /api/restore`: makes the file that the `viewer` sees the current one.
@@ -231,6 +226,6 @@ pub(crate) async fn lock(client: &Client, lock: Lock) -> Result<Response<Body>, 
     Ok(status(StatusCode::NO_CONTENT))
 }
 
-fn index(text: &str) -> Result<u64, Refusal> {
+pub(super) fn index(text: &str) -> Result<u64, Refusal> {
     text.parse().map_err(|_| Refusal::invalid("a log index is a whole number"))
 }

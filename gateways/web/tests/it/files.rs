@@ -45,8 +45,8 @@ async fn odd_names() {
     assert_eq!(owner.send("POST", "/api/move", taken).await.json()["kind"], "exists");
     // A folder cannot be replaced by a file.
     assert_eq!(owner.send("PUT", "/files/odd/deep", "").await.json()["kind"], "invalid");
-    let up = json!({ "from": "odd/deep/", "to": "odd/", "replace": true }).to_string();
-    assert_eq!(owner.send("POST", "/api/move", up).await.status, 400);
+    let down = json!({ "from": "odd/", "to": "odd/deep/", "replace": true }).to_string();
+    assert_eq!(owner.send("POST", "/api/move", down).await.status, 400);
     let moved = json!({ "from": "odd/", "to": "even/" }).to_string();
     assert_eq!(owner.send("POST", "/api/move", moved).await.status, 204);
     assert_eq!(owner.get(&format!("/files/{}", encoded("even/deep/漢字"))).await.body, "odd/deep/漢字");

@@ -1,5 +1,6 @@
 //! Links to folders, and refusals as browsers show them.
 
+use gossamer_proto::rights::Rights;
 use serde_json::json;
 
 use crate::browser::Browser;
@@ -70,4 +71,50 @@ async fn names_change() {
     assert_eq!(friend.get(&format!("{file}?save=1")).await.header("location"), "../../office/a%20b?save=1");
     assert_eq!(friend.get(&format!("{folder}x/y")).await.header("location"), "../../../office/2026/in/x/y");
     assert_eq!(friend.get(&file.replace("scan", "other")).await.status, 404);
+}
+
+/// Rights follow a move only on request, never into a folder with other files, and never from an earlier file of the name.
+#[tokio::test(flavor = "multi_thread")]
+async fn rights_and_moves() {
+    let cluster = Cluster::start().await;
+    let owner = Browser::signed_in(cluster.pages[0], &cluster.token.to_string()).await;
+    let put = async |name: &str, content: &'static str| {
+        assert_eq!(owner.send("PUT", &format!("/files/try/{name}"), content).await.status, 200);
+    };
+    let link = async |name| {
+        let made = owner.send("POST", "/api/links", json!({ "name": name }).to_string()).await;
+        made.json()["url"].as_str().unwrap().to_owned()
+    };
+    let relocate = async |from: &str, to: &str, with_rights: bool| {
+        let request = json!({ "from": from, "to": to, "replace": true, "with_rights": with_rights });
+        assert_eq!(owner.send("POST", "/api/move", request.to_string()).await.status, 204);
+    };
+    let scopes = async |name: &str| -> Vec<String> {
+        let key = cluster.client.keys().await.unwrap().into_iter().find(|key| key.name == name).unwrap();
+        key.grants.into_iter().map(|(scope, _)| scope).collect()
+    };
+    for name in ["a/shared", "a/scan", "private/diary"] {
+        put(name, "first").await;
+    }
+    cluster.key("anna", &[("try/a/", Rights::READ), ("try/a/inbox/", Rights::WRITE)]).await;
+    cluster.key("ben", &[("try/", Rights::READ)]).await;
+    let shared = link("try/a/shared").await;
+    let scan = link("try/a/scan").await;
+    cluster.client.delete("try/a/scan", None).await.unwrap();
+    put("a/scan", "second").await;
+
+    let left = owner.get("/api/left-behind?from=try/a/&to=try/b/").await.json();
+    let left: Vec<_> = left.as_array().unwrap().iter().map(|right| right["name"].as_str().unwrap()).collect();
+    assert_eq!(left, ["try/a/", "try/a/inbox/", "try/a/shared"]);
+    relocate("try/a/", "try/b/", true).await;
+    assert_eq!(scopes("anna").await, ["try/b/", "try/b/inbox/"]);
+    let friend = Browser::new(cluster.pages[0]);
+    assert_eq!(friend.get(&shared.replace("/a/", "/b/")).await.body, "first");
+    assert_eq!(friend.get(&scan.replace("/a/", "/b/")).await.status, 404);
+
+    relocate("try/b/", "try/private/", true).await;
+    assert!(scopes("anna").await.contains(&"try/b/".to_owned()), "she must not read the diary");
+    cluster.key("camera", &[("try/private/", Rights::WRITE)]).await;
+    relocate("try/private/", "try/archive/", false).await;
+    assert_eq!(scopes("camera").await, ["try/private/"]);
 }

@@ -1,18 +1,17 @@
 //! `gossamer undo FOLDER/` and `--since`: counts first, asks, then brings back many files at a time.
 
-use std::cell::Cell;
-
-use futures_util::future::ready;
 use futures_util::{StreamExt, TryStreamExt};
+use gossamer_actions::undo::{Changes, Plan, Request, Rest, Restore, ShortLived, Source, is_off};
+use gossamer_actions::{Error, Observer, Outcome};
 use gossamer_client::Client;
 use gossamer_client::folders::Sum;
-use gossamer_client::history::{self, HistorySelection};
-use gossamer_sync::many::{Failures, WRITE_CONCURRENCY, many};
+use gossamer_client::history::HistorySelection;
+use gossamer_proto::typed::for_shell;
 
-use super::changes::{Changes, Restores, Source};
-use super::survey::Survey;
-use super::{Restore, is_file, is_off, not_retained};
-use crate::args::{Common, Undo};
+use super::{is_file, say};
+use crate::args::{Common, Since, Undo};
+use crate::command::history::view;
+use crate::command::key::shown;
 use crate::command::prefix::first_of;
 use crate::failure::Failure;
 use crate::failures::{self, say_failed};
@@ -20,17 +19,7 @@ use crate::show::progress::Bar;
 use crate::show::{size, tell};
 use crate::{question, undo_line};
 
-/// How many names are kept in memory at a time.
-const NAMES_PER_BATCH: usize = 4_000;
-
-struct UndoJob<'a> {
-    common: &'a Common,
-    client: &'a Client,
-    undo: &'a Undo,
-    survey: Survey,
-    bar: Bar,
-    done: Cell<Sum>,
-}
+const SHORT_LIVED: &str = "that a mount had removed within a minute, such as journals and lock files";
 
 pub(super) async fn run(
     common: &Common,
@@ -38,113 +27,156 @@ pub(super) async fn run(
     undo: &Undo,
     scopes: Vec<String>,
 ) -> Result<(), Failure> {
-    let source = Source::of(common, client, undo.since.as_ref()).await?;
+    let source = find_source(common, client, undo.since.as_ref()).await?;
+    let moment = match &source {
+        Source::History(since) => since.unwrap_or_default().to_string(),
+        Source::Snapshot(snapshot) => for_shell(&snapshot.name).into_owned(),
+    };
     let changes = if undo.replace { Changes::All } else { Changes::Deletions };
-    let (looking, mut survey, mut left_alone) = (Bar::looking(common.quiet), Survey::default(), 0);
-    for scope in &scopes {
-        survey.add(client, scope, source.restores(client, scope, changes)).await?;
-        if !undo.replace && !common.quiet {
-            let others = source.restores(client, scope, Changes::Others);
-            left_alone +=
-                others.try_fold(0, |files, other| ready(Ok(files + Sum::of(&other.old).files))).await?;
-        }
-    }
+    let short_lived = if undo.all { ShortLived::BringBack } else { ShortLived::LeaveOut };
+    let looking = Bar::looking(common.quiet);
+    let plan = Plan::make(client, Request { scopes, source, changes, short_lived }).await?;
+    let rest = if common.quiet { Rest::default() } else { plan.count_rest().await? };
     drop(looking);
-    if survey.records == 0 {
-        check_known(client, &scopes).await?;
-    }
     if !undo.yes && !undo.dry_run {
-        ask(client, &scopes, &survey).await?;
+        ask(client, &plan).await?;
     }
-    if survey.replaced > 0 && !undo.dry_run {
-        undo_line::prepare(common, client, &scopes, HistorySelection::Changed).await?;
+    if plan.count().replaced > 0 && !undo.dry_run {
+        undo_line::prepare(common, client, plan.scopes(), HistorySelection::Changed).await?;
     }
-    let bar = Bar::of_files(survey.sum.files, common.quiet);
-    let (job, mut failures) =
-        (UndoJob { common, client, undo, survey, bar, done: Cell::default() }, Failures::default());
-    // Without anything counted, nobody was asked.
-    for scope in scopes.iter().filter(|_| job.survey.records > 0) {
-        if let Err(failure) = job.all(source.restores(client, scope, changes), &mut failures).await {
-            failures.add(failure.named(Some(scope), None));
+    let outcome = match undo.dry_run {
+        true => preview(common, &plan).await?,
+        false => {
+            plan.run(&Printer { common, bar: Bar::of_files(plan.count().sum.files, common.quiet) }).await
         }
+    };
+    let done =
+        format!("{} back {}", if undo.dry_run { "would bring" } else { "brought" }, size::sum(outcome.done));
+    if !common.quiet {
+        if outcome.failures.count() == 0 {
+            tell!("gossamer: {done}");
+        }
+        tell_rest(undo, &plan, rest, &moment);
     }
-    job.end(&failures, left_alone)
+    say_failed(common, outcome.failures.kept())?;
+    failures::end(common, &outcome.failures, &done)
 }
 
-/// Having nothing to do is a success, unless a folder is mistyped or has left no trace.
-async fn check_known(client: &Client, scopes: &[String]) -> Result<(), Failure> {
-    for folder in scopes.iter().filter(|scope| !is_file(scope)) {
-        if client.history(history::of(folder, HistorySelection::All)).boxed().try_next().await?.is_none() {
-            return Err(not_retained(client, folder).await);
+/// Finds the moment, and says which one it is.
+async fn find_source(common: &Common, client: &Client, since: Option<&Since>) -> Result<Source, Failure> {
+    let (source, understood) = match since {
+        None => return Ok(Source::History(None)),
+        Some(Since::Index(index)) => (Source::History(Some(*index)), format!("log index {index}")),
+        Some(Since::Time { unix_ms }) => {
+            let (moment, understood) = view::described(*unix_ms, client.moment_since(*unix_ms).await)?;
+            (Source::History(Some(moment.index)), format!("{understood} (log index {})", moment.index))
         }
+        Some(Since::Snapshot(name)) => {
+            let (snapshot, understood) = view::find_snapshot(client, name).await?;
+            (Source::Snapshot(snapshot), understood)
+        }
+    };
+    if !common.quiet {
+        tell!("gossamer: since {understood}");
     }
-    Ok(())
+    Ok(source)
 }
 
 /// Asks before files change that were not named one by one, or whose present content would be lost.
-async fn ask(client: &Client, scopes: &[String], survey: &Survey) -> Result<(), Failure> {
-    let mut action = format!("bring back {} in {}", size::sum(survey.sum), first_of(scopes));
-    if survey.replaced > 0 {
-        action += &format!(", overwriting {}", size::files(survey.replaced));
-        for scope in scopes {
+async fn ask(client: &Client, plan: &Plan) -> Result<(), Failure> {
+    let count = plan.count();
+    let mut action = format!("bring back {} in {}", size::sum(count.sum), first_of(plan.scopes()));
+    if count.short_lived > 0 {
+        action += &format!(
+            ", among them {} {SHORT_LIVED}, which can damage a database",
+            size::count(count.short_lived)
+        );
+    }
+    if count.replaced > 0 {
+        action += &format!(", overwriting {}", size::files(count.replaced));
+        for scope in plan.scopes() {
             if is_off(client, scope).await {
                 return question::confirm(&format!("{action} for good, as undo is off there")).await;
             }
         }
     }
-    if survey.sum.files == 0 || scopes.iter().all(|scope| is_file(scope)) {
+    if count.sum.files == 0 || plan.scopes().iter().all(|scope| is_file(scope)) {
         return Ok(());
     }
     question::confirm(&action).await
 }
 
-impl UndoJob<'_> {
-    async fn all(&self, restores: Restores<'_>, failures: &mut Failures) -> Result<(), Failure> {
-        let mut batches = restores.try_chunks(NAMES_PER_BATCH).map_err(|broken| broken.1);
-        while !failures.is_final()
-            && let Some(batch) = batches.try_next().await?
-        {
-            let one = async |restore: Restore| {
-                self.one(&restore).await.map_err(|failure| failure.of_item(&[&restore.old.name]))
-            };
-            many(batch, WRITE_CONCURRENCY, failures, one).await;
+async fn preview(common: &Common, plan: &Plan) -> Result<Outcome, Failure> {
+    let mut outcome = Outcome::default();
+    let mut restores = plan.preview();
+    while !outcome.failures.is_final()
+        && let Some(restore) = restores.next().await
+    {
+        match restore {
+            Ok(restore) if restore.old.is_folder() => {}
+            Ok(restore) => {
+                outcome.done = outcome.done + Sum::of(&restore.old);
+                say(common, &restore)?;
+            }
+            Err(failure) => outcome.failures.add(failure),
         }
-        Ok(())
     }
+    if plan.count().left_out > 0 && !common.quiet {
+        let mut left_out = plan.list_left_out();
+        while let Some(restore) = left_out.try_next().await? {
+            tell!("gossamer: would leave out {}", restore.old.name);
+        }
+    }
+    Ok(outcome)
+}
 
-    async fn one(&self, restore: &Restore) -> Result<(), Failure> {
-        self.survey.check(restore)?;
-        let version = restore.run(self.client, self.undo).await?;
-        if restore.old.is_folder() {
+/// Says in which ways the files are not as they were at the moment.
+fn tell_rest(undo: &Undo, plan: &Plan, rest: Rest, moment: &str) {
+    let count = plan.count();
+    if count.left_out > 0 {
+        tell!(
+            "gossamer: left out: {} {SHORT_LIVED}; --dry-run lists them, --all brings them back",
+            size::files(count.left_out)
+        );
+    }
+    if count.short_lived > 0 && undo.since.is_none() && plan.scopes().iter().any(|scope| !is_file(scope)) {
+        tell!(
+            "gossamer: warning: among them {} {SHORT_LIVED}; --since TIME leaves those out",
+            size::files(count.short_lived)
+        );
+    }
+    if rest.changed > 0 {
+        let since = if undo.since.is_some() { "" } else { "--since TIME " };
+        tell!(
+            "gossamer: overwritten or moved, and left alone: {}; {since}--replace brings back what was there",
+            size::files(rest.changed)
+        );
+    }
+    if rest.added > 0 {
+        let folder = match plan.scopes() {
+            [folder] => for_shell(shown(folder)),
+            _ => "FOLDER/".into(),
+        };
+        tell!(
+            "gossamer: added since, and kept: {}; for exactly the former state, as a database needs it: gossamer rollback {folder} --to {moment}",
+            size::files(rest.added)
+        );
+    }
+}
+
+struct Printer<'a> {
+    common: &'a Common,
+    bar: Bar,
+}
+
+impl Observer<Restore> for Printer<'_> {
+    fn observe(&self, restore: &Restore) -> Result<(), Error> {
+        self.bar.step();
+        if !self.common.json && self.common.verbose == 0 {
             return Ok(());
         }
-        self.done.update(|done| done + Sum::of(&restore.old));
-        self.bar.step();
-        if self.common.json || self.common.verbose > 0 || self.undo.dry_run {
-            self.bar.suspend(|| restore.say(self.common, version))?;
-        }
-        Ok(())
-    }
-
-    fn end(self, failures: &Failures, left_alone: u64) -> Result<(), Failure> {
-        let UndoJob { common, undo, bar, done, .. } = self;
-        drop(bar);
-        let done = format!(
-            "{} back {}",
-            if undo.dry_run { "would bring" } else { "brought" },
-            size::sum(done.get())
-        );
-        if failures.count() == 0 && !common.quiet {
-            tell!("gossamer: {done}");
-        }
-        if left_alone > 0 {
-            let since = if undo.since.is_some() { "" } else { "--since TIME " };
-            tell!(
-                "gossamer: overwritten or moved, and left alone: {}; {since}--replace brings back what was there",
-                size::files(left_alone)
-            );
-        }
-        say_failed(common, failures.kept())?;
-        failures::end(common, failures, &done)
+        self.bar
+            .suspend(|| say(self.common, restore))
+            .map_err(|failure| failure.of_item(&[&restore.old.name]))
     }
 }

@@ -2,17 +2,17 @@
 
 use gossamer_client::{Client, Condition, Kind, StatError};
 
-use crate::failure::Failure;
+use crate::Error;
 
-/// Fails with the exit code of a failed condition unless the file `name` meets it now.
-pub(super) async fn check(client: &Client, name: &str, condition: Option<Condition>) -> Result<(), Failure> {
+/// Fails with [`Kind::Condition`] unless the file `name` meets it now.
+pub async fn check(client: &Client, name: &str, condition: Option<Condition>) -> Result<(), Error> {
     let Some(condition) = condition else { return Ok(()) };
     let version = match client.stat(name).await {
         Ok(info) => Some(info.version),
         Err(StatError::NotFound(_)) => None,
         // A key that may only write cannot look, but its change may well succeed.
         Err(error) if error.kind() == Kind::Refused => return Ok(()),
-        Err(error) => return Err(Failure::client(error.kind(), &error)),
+        Err(error) => return Err(error.into()),
     };
     let found = match (condition, version) {
         (Condition::IfAbsent, None) => return Ok(()),
@@ -20,5 +20,5 @@ pub(super) async fn check(client: &Client, name: &str, condition: Option<Conditi
         (_, Some(version)) => format!("it exists, with version {version}"),
         (_, None) => "it does not exist".to_owned(),
     };
-    Err(Failure::client(Kind::Condition, format!("{name} would not be changed: {found}")))
+    Err(Error::new(Kind::Condition, format!("{name} would not be changed: {found}")))
 }

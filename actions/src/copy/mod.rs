@@ -1,0 +1,210 @@
+//! Copies and moves files and folders. Within a cluster that moves no bytes; to another one, they go directly between the two.
+//!
+//! - [`Item`]: a name that was given, and where it goes; `check`: what is refused before anything is copied
+
+mod check;
+mod item;
+
+use futures_util::{StreamExt, TryStreamExt, stream};
+use gossamer_client::folders::{Sum, is_bucket};
+use gossamer_client::mount::MountError;
+use gossamer_client::{Client, Condition, DeleteError, Info, Listing};
+use gossamer_proto::history::bucket_of;
+use gossamer_proto::mount::MAX_MOVED_NAMES;
+use gossamer_proto::name;
+use gossamer_sync::many::WRITE_CONCURRENCY;
+pub use item::Item;
+
+use crate::names::{Items, list_records};
+use crate::outcome::blame;
+use crate::{Error, Observer, Outcome, condition};
+
+/// How many files are sent to another cluster at a time. Their content has to queue there.
+const SEND_CONCURRENCY: usize = 16;
+
+/// What happens to the sources.
+pub enum Mode {
+    /// They stay. A client that reads the past copies from there to the present.
+    Copy,
+    /// They get the new names.
+    Move,
+    /// They stay, and the copies go to another cluster.
+    Send {
+        /// The name of that cluster.
+        cluster: String,
+        /// A client of it.
+        client: Client,
+    },
+}
+
+/// What happens if a file has the name of a target.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Existing {
+    /// It is replaced.
+    Replace,
+    /// It stays, and the step fails.
+    Keep,
+}
+
+/// One file, or the record of one folder.
+#[derive(Debug)]
+pub struct Step {
+    /// The name of the source.
+    pub from: String,
+    /// The name of the target.
+    pub to: String,
+    /// In bytes.
+    pub size: u64,
+    /// The version of the target, once it is written.
+    pub version: Option<u64>,
+}
+
+impl Step {
+    fn of(item: &Item, source: Info) -> Step {
+        Step { to: item.target_of(&source.name), from: source.name, size: source.size, version: None }
+    }
+}
+
+/// Items that can go to their targets.
+pub struct Plan {
+    client: Client,
+    items: Vec<Item>,
+    mode: Mode,
+    existing: Existing,
+    sum: Sum,
+}
+
+impl Plan {
+    /// Checks and counts the items.
+    pub async fn make(
+        client: &Client,
+        items: Vec<Item>,
+        mode: Mode,
+        existing: Existing,
+    ) -> Result<Plan, Error> {
+        let there = if let Mode::Send { client, .. } = &mode { Some(client) } else { None };
+        let sum = Box::pin(check::check(client, there, &items)).await?;
+        Ok(Plan { client: client.clone(), items, mode, existing, sum })
+    }
+
+    /// What is copied or moved.
+    pub fn items(&self) -> &[Item] {
+        &self.items
+    }
+
+    /// The files in all items.
+    pub fn sum(&self) -> Sum {
+        self.sum
+    }
+
+    /// Lists the files. One whose target would stay is an error of the kind [`Condition`](gossamer_client::Kind::Condition).
+    pub fn preview(&self) -> Items<'_, Step> {
+        let target = if let Mode::Send { client, .. } = &self.mode { client } else { &self.client };
+        let files = stream::iter(self.items.iter().map(|item| self.list_steps(item)).collect::<Vec<_>>())
+            .flatten()
+            .try_filter(|step| std::future::ready(!name::is_folder(&step.to)));
+        let checked = files.and_then(move |step| async move {
+            let checked = condition::check(&target.at_present(), &step.to, self.condition_of(&step)).await;
+            checked.map_err(|error| blame(error, &[&step.from, &step.to]))?;
+            Ok(step)
+        });
+        checked.boxed()
+    }
+
+    /// Copies or moves everything, single files first.
+    pub async fn run(&self, observer: &impl Observer<Step>) -> Outcome {
+        let width = if matches!(self.mode, Mode::Send { .. }) { SEND_CONCURRENCY } else { WRITE_CONCURRENCY };
+        let (files, folders): (Vec<&Item>, Vec<&Item>) =
+            self.items.iter().partition(|item| matches!(item, Item::File { .. }));
+        let files: Vec<_> = files.into_iter().map(|file| self.list_steps(file)).collect();
+        let mut outcome = Outcome::default();
+        outcome
+            .run_all(stream::iter(files).flatten().boxed(), width, |step| self.run_step(step, observer))
+            .await;
+        for folder in folders {
+            if outcome.failures.is_final() {
+                break;
+            }
+            match Box::pin(self.move_whole(folder, observer)).await {
+                Ok(Some(moved)) => outcome.done = outcome.done + moved,
+                Ok(None) => {
+                    outcome
+                        .run_all(self.list_steps(folder), width, |step| self.run_step(step, observer))
+                        .await
+                }
+                Err(error) => outcome.failures.add(blame(error, &[folder.from(), folder.to()])),
+            }
+        }
+        outcome
+    }
+
+    fn list_steps(&self, item: &Item) -> Items<'static, Step> {
+        match item.clone() {
+            Item::File { from, to, size } => {
+                stream::iter([Ok(Step { from, to, size, version: None })]).boxed()
+            }
+            folder => {
+                list_records(&self.client, item.from()).map_ok(move |info| Step::of(&folder, info)).boxed()
+            }
+        }
+    }
+
+    /// Tries to move a folder in one step. Returns `None` if it has to be done name by name.
+    async fn move_whole(&self, folder: &Item, observer: &impl Observer<Step>) -> Result<Option<Sum>, Error> {
+        let is_same_bucket = bucket_of(folder.from()) == bucket_of(folder.to());
+        if !matches!(self.mode, Mode::Move) || !self.client.has_mounts() || !is_same_bucket {
+            return Ok(None);
+        }
+        let names = Listing::new(&self.client, folder.from()).several(MAX_MOVED_NAMES + 1).await?;
+        if names.len() > MAX_MOVED_NAMES {
+            return Ok(None);
+        }
+        let version = match self.client.move_folder(folder.from(), folder.to()).await {
+            Ok(version) => Some(version),
+            Err(error @ (MountError::Leased(_) | MountError::Unavailable(_) | MountError::Unknown(_))) => {
+                return Err(Error::new(error.kind(), &error));
+            }
+            Err(_) => return Ok(None),
+        };
+        let mut moved = Sum::default();
+        for file in names.into_iter().filter(|info| !info.is_folder()) {
+            moved = moved + Sum::of(&file);
+            observer.observe(&Step { version, ..Step::of(folder, file) })?;
+        }
+        Ok(Some(moved))
+    }
+
+    async fn run_step(&self, mut step: Step, observer: &impl Observer<Step>) -> Result<Sum, Error> {
+        let written = Box::pin(self.write(&step, observer)).await;
+        step.version = written.map_err(|error| blame(error, &[&step.from, &step.to]))?;
+        if name::is_folder(&step.to) {
+            return Ok(Sum::default());
+        }
+        observer.observe(&step)?;
+        Ok(Sum::file(step.size))
+    }
+
+    /// Returns the version of the target. A bucket has no record, so moving a folder's record there only removes it.
+    async fn write(&self, step: &Step, observer: &impl Observer<Step>) -> Result<Option<u64>, Error> {
+        let Step { from, to, .. } = step;
+        let condition = self.condition_of(step);
+        Ok(match &self.mode {
+            Mode::Move if is_bucket(to) => match self.client.delete(from, None).await {
+                Ok(_) | Err(DeleteError::NotFound(_)) => None,
+                Err(error) => return Err(error.into()),
+            },
+            _ if is_bucket(to) => None,
+            Mode::Copy => Some(self.client.copy(from, to, condition).await?),
+            Mode::Move => Some(self.client.rename(from, to, condition).await?),
+            Mode::Send { cluster, .. } => {
+                let progress = observer.follow_transfer();
+                Some(self.client.send_file(from, cluster, to, condition, &progress).await?.version)
+            }
+        })
+    }
+
+    /// It does not matter if a folder exists already.
+    fn condition_of(&self, step: &Step) -> Option<Condition> {
+        (self.existing == Existing::Keep && !name::is_folder(&step.to)).then_some(Condition::IfAbsent)
+    }
+}

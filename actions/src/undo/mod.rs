@@ -1,0 +1,217 @@
+//! Makes copies of old records the current ones.
+//!
+//! - [`Restore`]: one old record; `previous`: finds the earlier content of one file
+//! - [`Plan`]: all that has changed since a moment; `changes`: lists those files; `survey`: counts them, and finds what is in their way
+//!
+//! # Invariants
+//! - Undo deletes nothing.
+//! - A file that is written between being listed and being restored is left alone.
+
+mod changes;
+mod previous;
+mod survey;
+
+use futures_util::{StreamExt, TryStreamExt, stream};
+use gossamer_client::folders::Sum;
+use gossamer_client::history::{self, HistorySelection};
+use gossamer_client::{Client, Condition, Info, Kind};
+use gossamer_proto::history::bucket_of;
+use gossamer_sync::many::{LOOKUP_CONCURRENCY, WRITE_CONCURRENCY};
+
+pub use self::changes::{Changes, Rest, Source};
+pub use self::previous::find_previous;
+pub use self::survey::Count;
+use self::survey::Survey;
+use crate::names::{Items, is_file};
+use crate::outcome::blame;
+use crate::text::name::shown;
+use crate::{Error, Observer, Outcome};
+
+/// An old record to bring back.
+#[derive(Debug)]
+pub struct Restore {
+    /// That record.
+    pub old: Info,
+    /// The version that it replaces.
+    pub current: Option<u64>,
+    /// Whether a mount has removed it soon after its last write, as happens to journals and lock files.
+    pub is_short_lived: bool,
+    /// The version of the copy, once it is written.
+    pub version: Option<u64>,
+}
+
+impl Restore {
+    pub(crate) fn new(old: Info, current: Option<u64>) -> Restore {
+        Restore { old, current, is_short_lived: false, version: None }
+    }
+
+    /// Writes the copy, unless the name has changed since it was looked up.
+    pub async fn run(&mut self, client: &Client) -> Result<(), Error> {
+        self.version = Some(client.restore(&self.old.name, self.old.version, Some(self.condition())).await?);
+        Ok(())
+    }
+
+    pub(crate) fn condition(&self) -> Condition {
+        self.current.map_or(Condition::IfAbsent, Condition::IfVersion)
+    }
+}
+
+/// What happens to short-lived files of a folder that did not exist at the moment.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum ShortLived {
+    /// They stay deleted. A journal that came back would make its database take back a commit.
+    LeaveOut,
+    /// They come back like other files.
+    BringBack,
+}
+
+/// What to undo.
+pub struct Request {
+    /// Full names of files and folders; `""` is everything.
+    pub scopes: Vec<String>,
+    /// Where the old records come from.
+    pub source: Source,
+    /// Which changes are undone.
+    pub changes: Changes,
+    /// Without a moment, they always come back.
+    pub short_lived: ShortLived,
+}
+
+impl Request {
+    fn list_restores(&self, client: &Client, scope: &str) -> Items<'static, Restore> {
+        self.source.list_restores(client, scope, self.changes)
+    }
+
+    /// A file that was named itself is never left out.
+    fn leaves_out(&self, restore: &Restore) -> bool {
+        restore.is_short_lived
+            && self.short_lived == ShortLived::LeaveOut
+            && !matches!(self.source, Source::History(None))
+            && self.scopes.binary_search(&restore.old.name).is_err()
+    }
+}
+
+/// The files that come back.
+pub struct Plan {
+    client: Client,
+    request: Request,
+    survey: Survey,
+}
+
+impl Plan {
+    /// Counts them. Having nothing to do is no failure, unless a folder is mistyped or has left no trace.
+    pub async fn make(client: &Client, mut request: Request) -> Result<Plan, Error> {
+        request.scopes.sort();
+        request
+            .scopes
+            .dedup_by(|inner, outer| inner == outer || (!is_file(outer) && inner.starts_with(&*outer)));
+        let surveys: Vec<_> =
+            request.scopes.iter().map(|scope| Survey::of(client, &request, scope)).collect();
+        let mut surveys = stream::iter(surveys).buffered(LOOKUP_CONCURRENCY);
+        let mut survey = Survey::default();
+        while let Some(one) = surveys.try_next().await? {
+            survey.join(one);
+        }
+        drop(surveys);
+        for folder in request.scopes.iter().filter(|scope| survey.count.records == 0 && !is_file(scope)) {
+            if client.history(history::of(folder, HistorySelection::All)).boxed().try_next().await?.is_none()
+            {
+                return Err(explain_nothing_retained(client, folder).await);
+            }
+        }
+        Ok(Plan { client: client.clone(), request, survey })
+    }
+
+    /// The files and folders that were asked for, without those that lie in another one.
+    pub fn scopes(&self) -> &[String] {
+        &self.request.scopes
+    }
+
+    /// How much comes back.
+    pub fn count(&self) -> Count {
+        self.survey.count
+    }
+
+    /// Counts the files that this plan leaves different from the moment.
+    pub async fn count_rest(&self) -> Result<Rest, Error> {
+        let mut rest = Rest::default();
+        for scope in &self.request.scopes {
+            if self.request.changes == Changes::Deletions {
+                rest.changed += self.request.source.count_changed(&self.client, scope).await?;
+            }
+            if !is_file(scope) {
+                rest.added += self.request.source.count_added(&self.client, scope).await?;
+            }
+        }
+        Ok(rest)
+    }
+
+    /// Lists the short-lived files that stay deleted.
+    pub fn list_left_out(&self) -> Items<'_, Restore> {
+        self.list_all().try_filter(|restore| std::future::ready(self.request.leaves_out(restore))).boxed()
+    }
+
+    /// Lists the records that come back, with those of folders. One that something is in the way of is an error.
+    pub fn preview(&self) -> Items<'_, Restore> {
+        let wanted =
+            self.list_all().try_filter(|restore| std::future::ready(!self.request.leaves_out(restore)));
+        let checked = wanted.and_then(|restore| {
+            let checked = self.survey.check(&restore).map_err(|error| blame(error, &[&restore.old.name]));
+            std::future::ready(checked.map(|()| restore))
+        });
+        // Without anything counted, nobody was asked.
+        if self.survey.count.records == 0 { stream::empty().boxed() } else { checked.boxed() }
+    }
+
+    /// Brings them back.
+    pub async fn run(&self, observer: &impl Observer<Restore>) -> Outcome {
+        let mut outcome = Outcome::default();
+        outcome.run_all(self.preview(), WRITE_CONCURRENCY, |restore| self.run_step(restore, observer)).await;
+        outcome
+    }
+
+    fn list_all(&self) -> Items<'_, Restore> {
+        let of_scope = |scope: String| {
+            let restores = self.request.list_restores(&self.client, &scope);
+            restores.map_err(move |error| error.named(Some(&scope), None))
+        };
+        stream::iter(self.request.scopes.clone()).flat_map(of_scope).boxed()
+    }
+
+    async fn run_step(&self, mut restore: Restore, observer: &impl Observer<Restore>) -> Result<Sum, Error> {
+        let restored = Box::pin(restore.run(&self.client)).await;
+        restored.map_err(|error| blame(error, &[&restore.old.name]))?;
+        if !restore.old.is_folder() {
+            observer.observe(&restore)?;
+        }
+        Ok(Sum::of(&restore.old))
+    }
+}
+
+/// The error for a file or folder of which nothing can be brought back.
+pub async fn explain_nothing_retained(client: &Client, name: &str) -> Error {
+    // A listing of versions hides from a reader what undo retains. This one names the missing right.
+    if let Err(error) = client.history_page(history::of(name, HistorySelection::Deleted)).await {
+        return error.into();
+    }
+    let hint = hint_if_off(client, name).await;
+    Error::new(
+        Kind::NotFound,
+        format!("{}: nothing is retained that could be brought back{hint}", shown(name)),
+    )
+}
+
+/// Whether what is replaced under this name is lost.
+pub async fn is_off(client: &Client, name: &str) -> bool {
+    !name.is_empty() && client.bucket_history(bucket_of(name)).await.is_ok_and(|bucket| !bucket.can_undo())
+}
+
+/// The end of a message that says how to turn undo on. Empty if it is on.
+pub async fn hint_if_off(client: &Client, name: &str) -> String {
+    match is_off(client, name).await {
+        true => {
+            format!("; undo is off there, and `gossamer bucket {}/ --keep 3d` turns it on", bucket_of(name))
+        }
+        false => String::new(),
+    }
+}
