@@ -16,6 +16,7 @@ use gossamer_proto::machine_key::MachineKey;
 use gossamer_proto::rights::Rights;
 use gossamer_proto::token::Token;
 use gossamer_proto::trust::Trust;
+use gossamer_proto::v1::Description;
 use gossamer_queue_server as queue_server;
 use gossamer_web::Page;
 use gossamer_world::World;

@@ -4,7 +4,7 @@
 //! A name is listed as added only if it had no record at that moment. If its record may just be forgotten, the listing fails, because a
 //! rollback would delete the file.
 
-use gossamer_records::history::bucket_of;
+use gossamer_records::history::{MINUTE_MS, bucket_of};
 use gossamer_records::limits::LIST_PAGE;
 use gossamer_records::object;
 use gossamer_records::v1::{self, EndingKind, command, history_change};
@@ -18,6 +18,9 @@ use crate::catalogue::rows::old::{self, Old};
 use crate::catalogue::rows::{bucket, change};
 use crate::kv::backend::{BackendError, prefix_end};
 
+/// A gap ends within a minute of its mark, and the next complete state follows within another.
+const UNMARKED_GAP_MS: u64 = 2 * MINUTE_MS + 1000;
+
 /// A folder and a moment of which it was checked that they can be compared.
 pub struct Differences<'a> {
     past: &'a Past<'a>,
@@ -25,6 +28,8 @@ pub struct Differences<'a> {
     index: u64,
     /// Snapshots and the timeline vouch for their states. Any other may lie within a burst.
     may_have_gaps: bool,
+    /// The time of the first state of the timeline that includes `index`.
+    next_ms: Option<u64>,
     /// Names whose record of that moment may have been dropped as lost.
     lost_names: Vec<String>,
 }
@@ -37,8 +42,14 @@ impl<'a> Differences<'a> {
         if !past.access.clients.has_all(past.by, needed, folder) {
             return Err(PastError::Denied(Missing::Rights(needed, folder.to_owned())));
         }
-        let mut differences =
-            Differences { past, folder, index: moment.index, may_have_gaps: false, lost_names: Vec::new() };
+        let mut differences = Differences {
+            past,
+            folder,
+            index: moment.index,
+            may_have_gaps: false,
+            next_ms: None,
+            lost_names: Vec::new(),
+        };
         let notes = differences.read_notes()?;
         if moment.snapshot == 0 {
             if past.head.applied.at.is_none_or(|at| at.index < moment.index) {
@@ -47,7 +58,8 @@ impl<'a> Differences<'a> {
             past.check_horizon(moment.index, folder)?;
             let next = past.head.timeline().first_moment_from(&past.txn, moment.index)?;
             differences.may_have_gaps = next.is_none_or(|next| next.index != moment.index);
-            differences.check_purges(&notes, next)?;
+            differences.next_ms = next.map(|next| next.unix_ms);
+            differences.check_purges(&notes)?;
         } else {
             past.check_moment(moment, folder)?;
         }
@@ -67,8 +79,7 @@ impl<'a> Differences<'a> {
         rows.into_iter().map(|(_, value)| change::decode(value)).collect()
     }
 
-    /// `next` is the first moment that is not before the compared one.
-    fn check_purges(&self, notes: &[v1::NotedChange], next: Option<v1::Moment>) -> Result<(), PastError> {
+    fn check_purges(&self, notes: &[v1::NotedChange]) -> Result<(), PastError> {
         let is_purged = notes.iter().any(|note| match history_change_of(note) {
             Some(history_change::Kind::Purge(v1::Purge { scope, upto, .. })) => {
                 let is_around = (scope.is_empty() || scope.ends_with('/')) && self.folder.starts_with(scope);
@@ -78,7 +89,7 @@ impl<'a> Differences<'a> {
         });
         let oldest = notes.iter().min_by_key(|note| note.number);
         let may_be_forgotten = oldest.is_some_and(|oldest| {
-            oldest.number > 1 && next.is_none_or(|next| oldest.unix_ms + 1000 >= next.unix_ms)
+            oldest.number > 1 && self.next_ms.is_none_or(|next_ms| oldest.unix_ms + 1000 >= next_ms)
         });
         if is_purged || may_be_forgotten { Err(PastError::Purged) } else { Ok(()) }
     }
@@ -110,12 +121,19 @@ impl<'a> Differences<'a> {
             return Ok(None);
         }
         let current_version = current.as_ref().map_or(0, |current| current.version);
-        let record = match walk.version_below(name, self.index + 1)?.map(old::decode).transpose()? {
+        let newest = walk.version_below(name, u64::MAX)?.map(old::decode).transpose()?;
+        let has_later = newest.as_ref().is_some_and(|newest| newest.record.version > self.index);
+        let earlier = match has_later {
+            true => walk.version_below(name, self.index + 1)?.map(old::decode).transpose()?,
+            false => newest,
+        };
+        let record = match earlier {
             Some(old) if old.was_current_at(self.index) => {
                 Some(old.record).filter(|then| !current.is_some_and(|current| is_same(then, &current)))
             }
             _ if self.lost_names.iter().any(|lost| lost == name) => None,
-            Some(earlier) if self.precedes_gap(name, &earlier)? => {
+            // A burst retains its last record.
+            _ if has_later && self.may_be_in_gap(name, earlier.as_ref())? => {
                 return Err(PastError::Gap(name.to_owned()));
             }
             _ => current,
@@ -123,14 +141,20 @@ impl<'a> Differences<'a> {
         Ok(record.map(|record| v1::ListedVersion { current_version, ..listed(name, record) }))
     }
 
-    /// Whether the successor of a record that ended before the moment may have been current then.
-    fn precedes_gap(&self, name: &str, earlier: &Old) -> Result<bool, BackendError> {
-        let lacks_successor = earlier.precedes_gap || earlier.ending.kind() == EndingKind::Replaced;
-        if !self.may_have_gaps || !lacks_successor || earlier.is_purged {
+    /// Whether a burst may have dropped the record of the moment. `earlier` is the last one that ended before it.
+    fn may_be_in_gap(&self, name: &str, earlier: Option<&Old>) -> Result<bool, BackendError> {
+        if !self.may_have_gaps {
             return Ok(false);
         }
-        // Before the horizon, successors have expired.
-        Ok(earlier.ending.index >= bucket::get(&self.past.txn, bucket_of(name))?.horizon)
+        let bucket = bucket::get(&self.past.txn, bucket_of(name))?;
+        Ok(match earlier.filter(|earlier| !earlier.is_purged && earlier.ending.index > bucket.horizon) {
+            Some(earlier) => earlier.precedes_gap || earlier.ending.kind() == EndingKind::Replaced,
+            // The mark may have expired.
+            None => {
+                bucket.horizon > 0
+                    && self.next_ms.is_none_or(|next_ms| next_ms <= bucket.horizon_ms + UNMARKED_GAP_MS)
+            }
+        })
     }
 }
 

@@ -65,7 +65,7 @@ pub enum PastError {
     Thinned,
     /// A burst may have dropped the record that this name had at a log index.
     #[error(
-        "what {0} held at this log index is forgotten, because it was rewritten very often; give a time instead"
+        "what {0} held at this log index may be forgotten, because it was rewritten very often; give a time instead"
     )]
     Gap(String),
     /// A purge may have dropped records of this state.

@@ -53,23 +53,27 @@ pub(super) fn note(
         return Ok(());
     };
     let dispensable = old::get(&draft.txn, name, before.version)?;
+    if draft.head.globals.level() >= level::ROLLBACK && !mark_gap(draft, name, &dispensable)? {
+        return Ok(());
+    }
     if before.spans_second {
         timeline::mark_incomplete(draft, before.ended_ms, &dispensable)?;
     }
-    mark_gap(draft, name, before.version)?;
     retain::discard(draft, name, &dispensable)
 }
 
-/// Marks the predecessor of a record that is dropped. Otherwise the name would seem not to have existed meanwhile.
-fn mark_gap(draft: &mut Draft<'_>, name: &str, dropped: u64) -> Result<(), BackendError> {
-    if draft.head.globals.level() < level::ROLLBACK {
-        return Ok(());
-    }
-    let Some(last) = old::newest_upto(&draft.txn, name, dropped - 1)?.filter(|last| !last.precedes_gap)
-    else {
-        return Ok(());
+/// Marks the predecessor of a record that is to be dropped. Otherwise the name would seem not to have existed meanwhile. Returns false if
+/// none has ended within a minute: the record then stays, so that a gap never outlasts its mark by more than that.
+fn mark_gap(draft: &mut Draft<'_>, name: &str, dropped: &Old) -> Result<bool, BackendError> {
+    let is_near =
+        |last: &Old| !last.is_purged && dropped.ending.unix_ms.abs_diff(last.ending.unix_ms) < MINUTE_MS;
+    let Some(last) = old::newest_upto(&draft.txn, name, dropped.record.version - 1)?.filter(is_near) else {
+        return Ok(false);
     };
-    draft.set(old::key(name, last.record.version), Old { precedes_gap: true, ..last }.encode())
+    if !last.precedes_gap {
+        draft.set(old::key(name, last.record.version), Old { precedes_gap: true, ..last }.encode())?;
+    }
+    Ok(true)
 }
 
 /// Moves a record that has turned out to be a save to the burst of saves, unless a later one is there already.
