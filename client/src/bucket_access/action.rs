@@ -58,6 +58,11 @@ impl Action {
         self.class() == Class::Read
     }
 
+    /// Whether its resource is an object. That of the others is the bucket.
+    pub(super) fn is_on_objects(self) -> bool {
+        !["Bucket", "Lifecycle"].iter().any(|word| self.name().contains(word))
+    }
+
     /// The same action for a request that names or lists versions.
     pub fn on_versions(self) -> Action {
         use Action::*;

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use gossamer_proto::networks::Network;
 
 use super::PolicyError::{self, Malformed, Unsupported};
-use super::{Attempt, fits};
+use super::{Action, Attempt, fits};
 
 /// Begins a condition key, which goes on with the name of a tag.
 const TAG_KEY: &str = "s3:existingobjecttag/";
@@ -54,6 +54,7 @@ enum TextKey {
     Delimiter,
     Acl,
     Referer,
+    /// With its name in lower case.
     Tag(String),
 }
 
@@ -64,19 +65,28 @@ impl TextKey {
             "s3:delimiter" => TextKey::Delimiter,
             "s3:x-amz-acl" => TextKey::Acl,
             "aws:referer" => TextKey::Referer,
-            lower if lower.starts_with(TAG_KEY) => TextKey::Tag(key[TAG_KEY.len()..].to_owned()),
+            lower if lower.starts_with(TAG_KEY) => TextKey::Tag(key[TAG_KEY.len()..].to_lowercase()),
             _ => return None,
         })
     }
 
-    fn value<'a>(&self, attempt: &Attempt<'a>) -> Option<&'a str> {
-        match self {
+    /// The values of a request. An object may have several tags whose names differ only in case.
+    fn values<'a>(&self, attempt: &Attempt<'a>) -> Vec<&'a str> {
+        Vec::from_iter(match self {
             TextKey::Prefix => attempt.context.prefix,
             TextKey::Delimiter => attempt.context.delimiter,
             TextKey::Acl => attempt.context.acl,
             TextKey::Referer => attempt.context.referer,
-            TextKey::Tag(name) => Some(&attempt.object?.tags.iter().find(|tag| tag.name == *name)?.value),
-        }
+            TextKey::Tag(name) => {
+                let tags = attempt.object.into_iter().flat_map(|object| &object.tags);
+                return tags.filter(|tag| tag.name.to_lowercase() == *name).map(|tag| &*tag.value).collect();
+            }
+        })
+    }
+
+    /// Whether a value passes a test. `None` if the request has none.
+    fn passes(&self, attempt: &Attempt<'_>, test: impl Fn(&str) -> bool) -> Option<bool> {
+        self.values(attempt).into_iter().map(test).max()
     }
 }
 
@@ -105,19 +115,45 @@ impl Condition {
 
     pub(super) fn holds(&self, attempt: &Attempt<'_>) -> bool {
         let passes = match &self.test {
-            Test::Equals(key, texts) => {
-                key.value(attempt).map(|value| texts.iter().any(|text| text == value))
-            }
+            Test::Equals(key, texts) => key.passes(attempt, |value| texts.iter().any(|text| text == value)),
             Test::Like(key, patterns) => {
-                key.value(attempt).map(|value| patterns.iter().any(|pattern| fits(pattern, value)))
+                key.passes(attempt, |value| patterns.iter().any(|pattern| fits(pattern, value)))
             }
-            Test::IsAbsent(key, wanted) => Some(key.value(attempt).is_none_or(str::is_empty) == *wanted),
+            Test::IsAbsent(key, wanted) => {
+                Some(key.values(attempt).into_iter().all(str::is_empty) == *wanted)
+            }
             Test::IsEncrypted(wanted) => Some(attempt.context.is_encrypted == *wanted),
             Test::ComesFrom(networks) => {
                 attempt.context.source.map(|ip| networks.iter().any(|network| network.contains(ip)))
             }
         };
         passes.map_or(self.holds_if_absent, |passes| passes != self.is_negated)
+    }
+
+    /// Fails if the requests for an action have no value for the key. `reached` are the actions for which `written` stands.
+    pub(super) fn check_actions(&self, written: &str, reached: &[Action]) -> Result<(), PolicyError> {
+        use Action::*;
+        let (Test::Equals(key, _) | Test::Like(key, _) | Test::IsAbsent(key, _)) = &self.test else {
+            return Ok(());
+        };
+        let reaches = |actions: &[Action]| actions.iter().any(|action| reached.contains(action));
+        let why = match key {
+            // With a wildcard, too, the author would believe that the prefix limits what is read.
+            TextKey::Prefix | TextKey::Delimiter
+                if reaches(&[GetObject])
+                    || !reaches(&[ListBucket, ListBucketVersions, ListBucketMultipartUploads]) =>
+            {
+                "s3:prefix and s3:delimiter apply only to listings; put the prefix of objects into the Resource"
+            }
+            TextKey::Acl if !reaches(&[PutObject, PutObjectAcl, PutObjectVersionAcl, PutBucketAcl]) => {
+                "s3:x-amz-acl applies only to requests that set an access control list"
+            }
+            TextKey::Tag(_) if !reached.iter().any(|action| action.is_on_objects()) => {
+                "s3:ExistingObjectTag applies only to objects"
+            }
+            _ => return Ok(()),
+        };
+        Err(Malformed(format!("a Condition does not fit the Action {written}: {why}")))
     }
 
     pub(super) fn reads_tags(&self) -> bool {

@@ -3,7 +3,8 @@
 //!
 //! # Layout
 //! - this file: combines access control lists, policy and public access block
-//! - `policy`: the statements, and their verdict; `action`, `condition`, `pattern`: their parts; `parse`, `json`: read the document
+//! - `policy`: the statements, and their verdict; `action`, `condition`, `pattern`: their parts; `parse`, `json`: read the document;
+//!   `sense`: refuses what could never apply
 //!
 //! # Invariants
 //! - A `Deny` wins over everything else.
@@ -18,6 +19,7 @@ mod json;
 mod parse;
 mod pattern;
 mod policy;
+mod sense;
 #[cfg(test)]
 mod tests;
 

@@ -14,7 +14,7 @@ const MAX_DOCUMENT_BYTES: usize = 20 << 10;
 const MAX_QUESTION_MARKS: usize = 128;
 /// The versions of the language. They differ only in variables, which are refused.
 const VERSIONS: [&str; 3] = ["2012-10-17", "2008-10-17", ""];
-const RESOURCE_PREFIX: &str = "arn:aws:s3:::";
+pub(super) const RESOURCE_PREFIX: &str = "arn:aws:s3:::";
 
 /// Why a policy is refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -45,16 +45,6 @@ pub(super) fn statements(text: &str) -> Result<Vec<Statement>, PolicyError> {
     take(&mut fields, "Statement")?.list().into_iter().map(statement).collect()
 }
 
-/// Refuses a pattern that fits nothing in this bucket.
-pub(super) fn check_resource(pattern: &str, bucket: &str) -> Result<(), PolicyError> {
-    let first = pattern.split('/').next().unwrap_or_default();
-    // A `*` may reach from the bucket into the key.
-    if fits(first.split_inclusive('*').next().unwrap_or_default(), bucket) {
-        return Ok(());
-    }
-    Err(Malformed(format!("the Resource {RESOURCE_PREFIX}{pattern} is not in the bucket {bucket}")))
-}
-
 fn statement(json: Json) -> Result<Statement, PolicyError> {
     let mut fields = json.fields("a Statement")?;
     let effect = match take(&mut fields, "Effect")?.text("Effect")?.as_str() {
@@ -67,7 +57,8 @@ fn statement(json: Json) -> Result<Statement, PolicyError> {
     }
     check_names(&fields, &["Sid", "Principal", "Action", "Resource", "Condition"])?;
     let principal = principal(take(&mut fields, "Principal")?)?;
-    let actions = actions(&take(&mut fields, "Action")?.texts("Action")?, effect)?;
+    let written_actions = take(&mut fields, "Action")?.texts("Action")?;
+    let actions = actions(&written_actions, effect)?;
     if let (Verdict::Allow, Principal::Keys(_)) = (effect, &principal)
         && let Some(change) = actions.iter().find(|action| !action.is_read())
     {
@@ -79,7 +70,7 @@ fn statement(json: Json) -> Result<Statement, PolicyError> {
     let resources = take(&mut fields, "Resource")?.texts("Resource")?;
     let resources = resources.into_iter().map(resource).collect::<Result<_, _>>()?;
     let conditions = fields.remove("Condition").map(conditions).transpose()?.unwrap_or_default();
-    Ok(Statement { effect, principal, actions, resources, conditions })
+    Ok(Statement { effect, principal, actions, written_actions, resources, conditions })
 }
 
 fn principal(json: Json) -> Result<Principal, PolicyError> {

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::condition::Condition;
-use super::{Action, Attempt, PolicyError, Verdict, fits, parse};
+use super::{Action, Attempt, PolicyError, Verdict, fits, parse, sense};
 
 /// A bucket policy. It is stored as the text that its author sent.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -18,6 +18,8 @@ pub(super) struct Statement {
     pub(super) effect: Verdict,
     pub(super) principal: Principal,
     pub(super) actions: Vec<Action>,
+    /// The same with their wildcards.
+    pub(super) written_actions: Vec<String>,
     /// Patterns for `bucket` and `bucket/key`.
     pub(super) resources: Vec<String>,
     pub(super) conditions: Vec<Condition>,
@@ -46,11 +48,10 @@ impl Statement {
 }
 
 impl Policy {
-    /// Reads a policy for this bucket. Refuses it if any part would not be obeyed.
+    /// Reads a policy for this bucket. Refuses it if any part would not be obeyed, or could never apply.
     pub fn for_bucket(text: &str, bucket: &str) -> Result<Policy, PolicyError> {
         let statements = parse::statements(text)?;
-        let mut resources = statements.iter().flat_map(|statement| &statement.resources);
-        resources.try_for_each(|resource| parse::check_resource(resource, bucket))?;
+        statements.iter().try_for_each(|statement| sense::check_statement(statement, bucket))?;
         Ok(Policy { text: text.to_owned(), statements })
     }
 
@@ -103,6 +104,7 @@ impl From<String> for Policy {
                 effect: Verdict::Deny,
                 principal: Principal::Everybody,
                 actions: Action::ALL.to_vec(),
+                written_actions: Vec::new(),
                 resources: vec!["*".to_owned()],
                 conditions: Vec::new(),
             }]

@@ -1,5 +1,6 @@
 //! Policies compared with a naive model, their conditions, and what is refused.
 
+use gossamer_proto::v1;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 use serde_json::{Value, json};
@@ -54,7 +55,10 @@ fn random_policies() {
         let statements =
             model.iter().map(|(effect, action, key)| statement(effect, action, &String::from_iter(key)));
         let mut access = BucketAccess::default();
-        access.set_policy(Some(read(&statements.collect()).unwrap()), "anna");
+        access.set_policy(
+            Some(Policy::from(json!({ "Statement": Value::from_iter(statements) }).to_string())),
+            "anna",
+        );
         let access: BucketAccess = serde_json::from_value(json!(access)).unwrap();
         for _ in 0..20 {
             let key = word(random, &["a", "ü", "a/"]);
@@ -94,10 +98,62 @@ fn conditions() {
         ("IpAddress", "aws:SourceIp", "0.0.0.0/0", true, true),
         ("NotIpAddress", "aws:SourceIp", "10.1.0.0/16", false, true),
     ] {
-        let policy = with("Condition", json!({ operator: { key: value } })).unwrap();
+        let mut stored = statement("Allow", "s3:GetObject", "*");
+        stored["Condition"] = json!({ operator: { key: value } });
+        let policy = Policy::from(json!({ "Statement": stored }).to_string());
         let verdict = policy.verdict(&Attempt { context, ..get("app/a") });
         assert_eq!((verdict == Verdict::Allow, policy.is_public()), (holds, is_public), "{operator} {key}");
     }
+}
+
+/// A statement is refused if an action fits none of its resources, or not all of its conditions. Once it is stored, it stays as it was.
+#[test]
+fn statements_that_cannot_apply() {
+    let (bucket, objects, both) = (&["app"][..], &["app/*"][..], &["app", "app/*"][..]);
+    for (actions, resources, key, refusal) in [
+        (&["s3:GetObject"][..], bucket, "aws:Referer", Some("add arn:aws:s3:::app/*")),
+        (&["s3:PutObject"], &["app/"], "aws:Referer", Some("no Resource")),
+        (&["s3:GetObject", "s3:ListBucket"], objects, "aws:Referer", Some("s3:ListBucket applies to no")),
+        (&["s3:GetObject", "s3:ListBucket"], both, "s3:prefix", Some("s3:GetObject")),
+        (&["s3:DeleteObject"], objects, "s3:delimiter", Some("only to listings")),
+        (&["s3:*"], both, "s3:prefix", Some("only to listings")),
+        (&["s3:GetObject"], objects, "s3:x-amz-acl", Some("s3:x-amz-acl")),
+        (&["s3:ListBucket"], both, "s3:ExistingObjectTag/a", Some("only to objects")),
+        (&["s3:GetObject", "s3:ListBucket"], &["app*"], "aws:Referer", None),
+        (&["s3:GetLifecycleConfiguration"], bucket, "aws:Referer", None),
+        (&["s3:List*"], both, "s3:prefix", None),
+        (&["s3:*"], bucket, "s3:prefix", None),
+        (&["s3:*"], objects, "s3:x-amz-acl", None),
+        (&["s3:Get*"], both, "s3:ExistingObjectTag/a", None),
+    ] {
+        for effect in ["Allow", "Deny"] {
+            let resources: Vec<_> =
+                resources.iter().map(|pattern| format!("arn:aws:s3:::{pattern}")).collect();
+            let condition = json!({ "StringLike": { key: "a" } });
+            let doubtful = json!({ "Effect": effect, "Principal": "*", "Action": actions, "Resource": resources, "Condition": condition });
+            match (read(&doubtful), refusal) {
+                (Ok(_), None) => {}
+                (Err(PolicyError::Malformed(why)), Some(named)) if why.contains(named) => {}
+                (other, _) => panic!("{doubtful}: {other:?}"),
+            }
+            let stored = json!({ "Statement": [doubtful, statement("Allow", "s3:GetObject", "*")] });
+            assert_eq!(Policy::from(stored.to_string()).verdict(&get("app/a")), Verdict::Allow);
+        }
+    }
+}
+
+#[test]
+fn names_of_tags_ignore_case() {
+    let policy =
+        with("Condition", json!({ "StringEquals": { "s3:ExistingObjectTag/Class": "open" } })).unwrap();
+    let verdict = |tags: &[(&str, &str)]| {
+        let tags =
+            tags.iter().map(|(name, value)| v1::Property { name: (*name).into(), value: (*value).into() });
+        let object = v1::Object { tags: tags.collect(), ..Default::default() };
+        policy.verdict(&Attempt { object: Some(&object), ..get("app/a") })
+    };
+    assert_eq!(verdict(&[("Class", "other"), ("cLASS", "open")]), Verdict::Allow);
+    assert_eq!(verdict(&[("class", "Open")]), Verdict::Silent);
 }
 
 #[test]
