@@ -5,7 +5,7 @@
 //! - `address`: its bucket and key; `operation`: what it asks for; `auth`: who sent it; `rights`: whether they may; `route`: its handler
 //! - `call`: a parsed request; `gateway`: what all requests share; `late`: answers that take long
 //! - `access`: what a bucket allows and forbids apart from rights; `acl`: access control lists
-//! - `skew`: warns of wrong clocks; `metrics`: counts and times requests; `health`: MinIO's health paths
+//! - `skew`: warns of wrong clocks; `metrics`: counts and times requests; `health`, `admin`: MinIO's own paths
 //! - `overload`: who waits, and who is refused
 //! - `body`: the content of a request, and the checks of its length, signatures and checksums
 //! - `object`, `form`, `upload`, `bucket`, `version`, `lock`: carry out requests; `lifecycle`: removes expired objects
@@ -22,6 +22,7 @@
 mod access;
 mod acl;
 mod address;
+mod admin;
 mod answer;
 mod auth;
 mod body;

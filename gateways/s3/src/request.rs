@@ -23,7 +23,7 @@ use crate::health::Probe;
 use crate::metrics::Measurement;
 use crate::operation::{self, Operation};
 use crate::text::{Query, header};
-use crate::{Transport, acl, form, late, rights, route, skew, version};
+use crate::{Transport, acl, admin, form, late, rights, route, skew, version};
 
 /// What an answer needs to know about its request.
 #[derive(Clone)]
@@ -76,7 +76,7 @@ pub(crate) async fn answer(gateway: &Arc<Gateway>, request: Request<Incoming>) -
     with_header(response, "x-amz-request-id", &receipt.id)
 }
 
-/// Fails only while it is not known which bucket the request is for.
+/// Fails only for a request that is not known to be for a bucket.
 async fn handle(
     gateway: &Arc<Gateway>,
     parts: Parts,
@@ -94,6 +94,7 @@ async fn handle(
     let query = Query::parse(parts.uri.query().unwrap_or_default())?;
     let address = address::of(gateway, &parts, &query).await?;
     Span::current().record("bucket", address.bucket.as_str());
+    admin::refuse_request(&parts, &address)?;
     let parsed = operation::parse(&parts, &address, &query);
     measurement.operation = parsed.as_ref().ok().copied();
     Span::current().record("operation", measurement.operation.map(field::display));

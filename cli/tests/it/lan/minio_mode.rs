@@ -62,6 +62,11 @@ fn one_server() {
         assert_eq!(ask(&lab, &format!("{S3}/minio/health/{name}"), &["-I"]), status, "{name}");
     }
     assert_eq!(request("GET", "minio/health/live"), 404, "signed, it is an object");
+    assert_eq!(
+        ["app", "app", "log"].map(|bucket| request("PUT", bucket)),
+        [200, 409, 409],
+        "only a new bucket is created"
+    );
     let log = lab.log("h1", "up");
     assert!(log.contains("no effect: MINIO_OTHER") && !log.contains("hidden-value"), "{log}");
 

@@ -45,6 +45,11 @@ pub(crate) async fn create(
         forbid_acls(&mut settings)?;
     }
     let created = || with_header(empty(StatusCode::OK), "location", &format!("/{bucket}"));
+    // Scripts for MinIO take success to mean that the bucket is new, and fill it with their defaults.
+    let is_like_minio = gateway.folders.get().is_some();
+    if is_like_minio && gateway.buckets.find(bucket).await?.is_some() {
+        return Err(already_owned());
+    }
     if is_true(&call.parts.headers, BUCKET_ENABLED) {
         create_with_locking(gateway, call).await?;
     }
@@ -54,7 +59,7 @@ pub(crate) async fn create(
             // is as they have described it.
             let has_tags = settings.tags.is_empty() || settings.tags == there.tags;
             let has_access = there.access.stored_acl() == acl && (there.access.forbids_acls || !forbids_acls);
-            if there.owner == settings.owner && has_access && has_tags {
+            if there.owner == settings.owner && has_access && has_tags && !is_like_minio {
                 return Ok(created());
             }
             return Err(already_owned());

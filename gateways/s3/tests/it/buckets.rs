@@ -78,3 +78,17 @@ async fn owner_enforced() {
     main.ask("DELETE /trips?ownershipControls").gets(204).await;
     publish("PUT /trips/b").gets(200).await;
 }
+
+/// `mc admin` gets an error, also if there is a bucket with the name that begins its paths.
+#[tokio::test]
+async fn administration_is_no_upload() {
+    let (_cluster, main) = Cluster::start().await;
+    main.ask("PUT /minio").gets(200).await;
+    for request in
+        ["PUT /minio/admin/v3/add-user", "DELETE /minio/admin/v4/remove-user", "GET /minio/kms/v1/status"]
+    {
+        main.ask(request).fails(501, "NotImplemented").await;
+    }
+    main.ask("PUT /minio/admin/various/notes").gets(200).await;
+    assert_eq!(main.read("minio?list-type=2").await.matches("<Key>").count(), 1);
+}
