@@ -143,7 +143,24 @@ def nothing_outlives_its_mount() -> None:
     assert b"status: 7" in gossamer("mount", "try/", "z", "--", "sh", "-c", "(setsid sleep 100 &); exit 7", code=7)
 
 
+def wrapped_programs_get_their_time() -> None:
+    """`runuser` and `su` kill their child 2 s after a SIGTERM, and a shell dies at once."""
+    Path("slow").write_text("""trap 'trap "" TERM; sleep 3; echo state >$1/saved; exit' TERM; : >$1/started; sleep 100 & wait""")
+    programs = {
+        "runuser": ["runuser", "-u", "root", "--", "sh", "slow", "runuser"],
+        "login": ["su", "-c", "sh slow login"],
+        "shell": ["sh", "-c", "runuser -u root -- sh slow shell; true"],
+    }
+    running = [mount(f"try/{at}/", at, "--", *program) for at, program in programs.items()]
+    wait(lambda: all(Path(at, "started").exists() for at in programs))
+    for process in running:
+        process.terminate()
+    for at, process in zip(programs, running):
+        assert process.wait(30) == 0 and gossamer("cat", f"try/{at}/saved") == b"state\n", at
+
+
 begin()
+wrapped_programs_get_their_time()
 nothing_outlives_its_mount()
 started_in_the_mount_point()
 locks()

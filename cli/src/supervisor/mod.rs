@@ -4,31 +4,36 @@
 //! # What it does not guarantee
 //! - That processes end which this user may not signal, or any but the program itself if the supervisor is killed.
 
+mod stop;
+
 use std::ffi::OsString;
 use std::io::{self, IsTerminal};
 use std::os::unix::process::CommandExt;
 use std::process::{Command, ExitCode};
 use std::time::Duration;
-use std::{env, fs, thread};
+use std::{env, thread};
 
 use rustix::process::{
-    Pid, Signal, WaitOptions, WaitStatus, getpid, kill_process, kill_process_group, set_child_subreaper,
+    Pid, Signal, WaitOptions, WaitStatus, getpid, kill_process, set_child_subreaper,
     set_parent_process_death_signal, wait, waitpid,
 };
 use tokio::signal::unix::{SignalKind, signal};
 
+use self::stop::{Stop, list_processes};
 use crate::runtime;
 use crate::show::tell;
 
 /// The name under which this program is a supervisor.
 const NAME: &str = "gossamer-supervisor";
-/// Makes a supervisor kill everything. SIGTERM is passed on to the program.
+/// Makes a supervisor kill everything. SIGTERM makes it [`stop`] the program.
 pub(crate) const KILL_ORDER: Signal = Signal::USR1;
 /// Shells add this to the number of the signal that has ended a program.
 pub(crate) const SIGNAL_CODE_BASE: i32 = 128;
 /// Each round kills one generation of processes.
 const MAX_KILL_ROUNDS: usize = 500;
 const KILL_ROUND_PAUSE: Duration = Duration::from_millis(10);
+/// Only the end of a child is signalled, so those of other processes are polled for.
+const STOP_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The command that runs a program under a supervisor, which exits with the program's code. It has to be spawned on the main thread.
 pub(crate) fn command(program: &[OsString]) -> Command {
@@ -71,7 +76,7 @@ fn bind(command: &mut Command, at_death: Signal) {
     unsafe { command.pre_exec(move || Ok(set_parent_process_death_signal(Some(at_death))?)) };
 }
 
-/// Returns the exit code, once the program has ended or has to be killed.
+/// Returns the exit code, once the program has to be killed, or has ended together with all that were asked to.
 async fn supervise(mut command: Command) -> io::Result<u8> {
     set_child_subreaper(Some(getpid()))?;
     let watch = |wanted: Signal| signal(SignalKind::from_raw(wanted.as_raw()));
@@ -80,18 +85,20 @@ async fn supervise(mut command: Command) -> io::Result<u8> {
     // A terminal sends these to the program itself.
     let _survived = [watch(Signal::INT)?, watch(Signal::QUIT)?, watch(Signal::HUP)?];
     let program = Pid::from_child(&command.spawn()?);
-    let pass_on = if has_own_group() { kill_process_group } else { kill_process };
+    let (mut stop, mut exit_code) = (Stop::default(), None);
     loop {
         tokio::select! {
             _ = kill.recv() => return Ok((SIGNAL_CODE_BASE + Signal::KILL.as_raw()) as u8),
-            _ = terminate.recv() => drop(pass_on(program, Signal::TERM)),
-            _ = exited.recv() => {
-                while let Some((child, status)) = wait(WaitOptions::NOHANG)? {
-                    if child == program {
-                        return Ok(code(status));
-                    }
-                }
-            }
+            _ = terminate.recv(), if exit_code.is_none() => stop = Stop::begin(program),
+            _ = exited.recv() => {}
+            () = tokio::time::sleep(STOP_POLL_INTERVAL), if exit_code.is_some() => {}
+        }
+        // This fails once there are no children.
+        while let Ok(Some((child, status))) = wait(WaitOptions::NOHANG) {
+            exit_code = exit_code.or((child == program).then(|| code(status)));
+        }
+        if let Some(exit_code) = exit_code.filter(|_| stop.is_over()) {
+            return Ok(exit_code);
         }
     }
 }
@@ -103,10 +110,8 @@ fn code(status: WaitStatus) -> u8 {
 /// Kills all children. Theirs become ours, and are killed next.
 fn kill_descendants() {
     for _ in 0..MAX_KILL_ROUNDS {
-        let processes = fs::read_dir("/proc").into_iter().flatten().flatten();
-        let pids = processes.filter_map(|entry| Pid::from_raw(entry.file_name().to_str()?.parse().ok()?));
         // Only children can be waited for, and one keeps its number until that has succeeded.
-        let found = pids.filter(|pid| {
+        let found = list_processes().filter(|pid| {
             waitpid(Some(*pid), WaitOptions::NOHANG)
                 .is_ok_and(|ended| ended.is_some() || kill_process(*pid, Signal::KILL).is_ok())
         });
