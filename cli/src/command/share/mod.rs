@@ -1,11 +1,13 @@
-//! `gossamer share`: a mount that systemd runs, and a share of [`samba`] on it.
+//! `gossamer share`: a mount that systemd runs, and a share of [`samba`] on it. [`reach`] limits what its passwords open.
 
+mod reach;
 mod samba;
 
 use std::fs::{self, DirBuilder, Permissions};
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::Path;
 
+use self::reach::Reach;
 use super::mount::service::{self, Service};
 use super::mount::{self, owner};
 use crate::args::{Common, Mount, Share};
@@ -42,8 +44,9 @@ pub(super) async fn run(common: &Common, args: Share) -> Result<(), Failure> {
     }
     service::check_machine("share")?;
     samba::check(&name).await?;
+    let reach = Reach::read().await?;
     for user in &args.user {
-        samba::add_user(user).await?;
+        reach.admit_user(user).await?;
     }
     make_mount_point(&at).map_err(|error| failed(&at, &error))?;
     let (service, owner) = (Service::of(&at), args.user.first().cloned());
@@ -71,7 +74,7 @@ async fn remove(name: &str, at: &Path) -> Result<(), Failure> {
     service::check_machine("share")?;
     let service = Service::of(at);
     if samba::has(name)? {
-        samba::set(name, "").await?;
+        samba::set(name, &Reach::read().await?.replace_share(name).await).await?;
         samba::disconnect(name).await;
     } else if !service.exists() {
         return Err(Failure::new(NOT_FOUND, format!("this machine has no share {name}")));
@@ -86,7 +89,7 @@ async fn remove(name: &str, at: &Path) -> Result<(), Failure> {
 fn name(args: &Share) -> Result<String, Failure> {
     let folder = mount::folder(&args.folder)?;
     let name = args.name.as_deref().or_else(|| folder.rsplit('/').nth(1)).unwrap_or_default().to_lowercase();
-    if is_plain(&name) && !["global", "globals", "homes", "printers"].contains(&name.as_str()) {
+    if is_plain(&name) && !samba::SPECIAL_SECTIONS.contains(&name.as_str()) {
         return Ok(name);
     }
     let why = match folder.is_empty() && args.name.is_none() {

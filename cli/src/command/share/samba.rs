@@ -1,7 +1,7 @@
 //! The settings and the programs of Samba.
 //!
 //! # Invariants
-//! - All our shares are in one file. Samba's own file gets one line that includes it, and loses that with the last share.
+//! - All our shares are in one file. Samba's own file gets one line that includes it, and loses that with the last section.
 //! - Settings that `testparm` refuses are taken back.
 
 use std::fs;
@@ -19,14 +19,19 @@ use crate::user_files::failed;
 
 const MAIN_FILE: &str = "/etc/samba/smb.conf";
 const SHARES_FILE: &str = "/etc/samba/gossamer.conf";
-/// Clients get no oplocks, because Samba does not notice changes through other interfaces. The modules keep what Macs attach to files.
+/// Sections that are no ordinary shares.
+pub(super) const SPECIAL_SECTIONS: [&str; 4] = ["global", "globals", "homes", "printers"];
+/// Clients get no oplocks, because Samba does not notice changes through other interfaces. Without `strict locking`, it does not ask the
+/// cluster for locks before each read and write. The modules keep what Macs attach to files, and what they unpack from archives.
 const SETTINGS: &str = "\
 server smb encrypt = required
 vfs objects = catia fruit streams_xattr
 fruit:metadata = stream
 fruit:encoding = native
+fruit:veto_appledouble = no
 oplocks = no
 level2 oplocks = no
+strict locking = no
 strict sync = yes
 map archive = no
 create mask = 0644
@@ -41,6 +46,12 @@ pub(super) fn section(name: &str, at: &Path, share: &Share) -> String {
     )
 }
 
+/// A section that keeps `[homes]` from serving this user's home folder. One that changed `[homes]` itself would bring that back if the
+/// administrator removed it.
+pub(super) fn closed_home(user: &str) -> String {
+    format!("[{user}]\ncomment = keeps the home folder closed\npath = /nonexistent\navailable = no\n")
+}
+
 /// Fails if a part of Samba is missing, or if it has another share of this name.
 pub(super) async fn check(name: &str) -> Result<(), Failure> {
     let missing = |what| Failure::new(FAILED, format!("{what}: apt install samba samba-vfs-modules"));
@@ -49,7 +60,7 @@ pub(super) async fn check(name: &str) -> Result<(), Failure> {
     if modules.is_some_and(|dir| !Path::new(dir).join("vfs/fruit.so").exists()) {
         return Err(missing("Samba lacks its modules for Macs"));
     }
-    if has_section(&output("testparm", &["-s", MAIN_FILE]).await?, name) && !has(name)? {
+    if has_section(&read_settings().await?, name) && !has_section(&read(SHARES_FILE)?, name) {
         return Err(Failure::new(REFUSED, format!("Samba has another share {name}; choose a --name")));
     }
     Ok(())
@@ -57,14 +68,21 @@ pub(super) async fn check(name: &str) -> Result<(), Failure> {
 
 /// Whether we have made this share.
 pub(super) fn has(name: &str) -> Result<bool, Failure> {
-    Ok(has_section(&read(SHARES_FILE)?, name))
+    let ours = read(SHARES_FILE)?;
+    Ok(has_section(&ours, name) && !ours.contains(&closed_home(name)))
 }
 
-/// Asks for a password, unless Samba knows the user.
-pub(super) async fn add_user(user: &str) -> Result<(), Failure> {
-    if output("pdbedit", &["-u", user]).await.is_ok() {
-        return Ok(());
-    }
+/// All settings that are in force. Fails if Samba refuses them.
+pub(super) async fn read_settings() -> Result<String, Failure> {
+    output("testparm", &["-s", MAIN_FILE]).await
+}
+
+/// Whether Samba has a password for this user.
+pub(super) async fn has_user(user: &str) -> bool {
+    output("pdbedit", &["-u", user]).await.is_ok()
+}
+
+pub(super) async fn ask_for_password(user: &str) -> Result<(), Failure> {
     tell!("Choose the password with which {user} connects, and give it twice.");
     let mut asking = command("smbpasswd");
     asking.args((!io::stdin().is_terminal()).then_some("-s")).args(["-a", user]).stdout(io::stderr());
@@ -78,7 +96,7 @@ pub(super) async fn add_user(user: &str) -> Result<(), Failure> {
 pub(super) async fn set(name: &str, section: &str) -> Result<(), Failure> {
     let before = read(SHARES_FILE)?;
     store(&(without_section(&before, name) + section))?;
-    if let Err(failure) = output("testparm", &["-s", MAIN_FILE]).await {
+    if let Err(failure) = read_settings().await {
         store(&before)?;
         return Err(failure);
     }
