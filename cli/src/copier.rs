@@ -17,6 +17,7 @@ use crate::args::{Choice, Common};
 use crate::failure::{Failure, USAGE};
 use crate::failures::{self, FailureJson};
 use crate::look_alike;
+use crate::newer::Newer;
 use crate::show::progress::Bar;
 use crate::show::{self, size, tell};
 
@@ -108,6 +109,12 @@ impl<'a> Copier<'a> {
         if self.dry_run {
             return self.would("put", Direction::ToStore, plans);
         }
+        let newer = Newer::of_plans(Direction::ToStore, plans);
+        newer.tell_names("replacing");
+        // A command that deletes has a line for its whole folder.
+        if !plans.iter().any(|(_, plan)| plan.deletes_files()) {
+            newer.prepare_undo(self.common, client).await?;
+        }
         Ok(gossamer_sync::store(client, &self.options, plans, &self.bar(plans), failures).await)
     }
 
@@ -121,10 +128,14 @@ impl<'a> Copier<'a> {
         if self.dry_run {
             return self.would("get", Direction::ToHere, plans);
         }
+        let newer = Newer::of_plans(Direction::ToHere, plans);
+        newer.tell_names("replacing");
+        newer.keep_local_files().await;
         Ok(gossamer_sync::fetch(origin, &self.options, plans, &self.bar(plans), failures).await)
     }
 
     fn would(&self, verb: &str, direction: Direction, plans: &[(Pair, Plan)]) -> Result<Tally, Failure> {
+        Newer::of_plans(direction, plans).tell_names("would replace");
         gossamer_sync::dry_run(direction, plans, |step| match step {
             Step::Copy(target) => say(self.common, verb, &target),
             Step::Delete(target) => say(self.common, "delete", &target),

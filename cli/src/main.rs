@@ -35,6 +35,7 @@ mod here;
 mod look_alike;
 mod lookup;
 mod mc;
+mod newer;
 mod question;
 mod runtime;
 mod saved_login;

@@ -28,6 +28,14 @@ pub(crate) fn config_dir(program: &str) -> Result<PathBuf, Failure> {
     }
 }
 
+/// The folder for what this program keeps between runs, usually `~/.local/state/gossamer`.
+pub(crate) fn state_dir() -> Result<PathBuf, Failure> {
+    match named_by("XDG_STATE_HOME").filter(|dir| dir.is_absolute()) {
+        Some(dir) => Ok(dir.join("gossamer")),
+        None => Ok(home()?.join(".local/state/gossamer")),
+    }
+}
+
 /// Replaces a file as a whole, with one that only its owner can read. A symbolic link to it stays.
 pub(crate) fn replace(path: &Path, text: &str) -> Result<(), Failure> {
     let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());

@@ -28,6 +28,8 @@ pub struct Plan {
     pub unchanged: u64,
     /// Whether a file of the target is overwritten.
     pub overwrites: bool,
+    /// Those of the overwritten files that were modified later than the source's.
+    pub newer: Vec<Entry>,
     /// Whether nothing may be deleted, because the listing of the source may be incomplete.
     pub keeps_all: bool,
     /// Why the deletions may not be intended.
@@ -73,6 +75,7 @@ impl Plan {
                 (Some((one, true)), _) => plan.blocked.push(one),
                 (Some((one, _)), other) => {
                     plan.overwrites |= other.is_some() && !one.is_folder();
+                    plan.newer.extend(other.map(|(other, _)| other).filter(|other| is_newer(other, &one)));
                     plan.copy(one);
                 }
                 (None, Some((other, is_in_the_way))) if delete && !is_within(&other.path, &unknown) => {
@@ -88,6 +91,18 @@ impl Plan {
     pub(crate) fn is_empty(&self) -> bool {
         let others = [&self.files, &self.clear, &self.blocked, &self.delete];
         others.iter().all(|some| some.is_empty()) && self.folders.iter().all(|folder| folder.path.is_empty())
+    }
+
+    /// Whether a file of the target is to be deleted.
+    pub fn deletes_files(&self) -> bool {
+        self.delete.iter().chain(&self.clear).any(|entry| !entry.is_folder())
+    }
+
+    /// Leaves the [newer](Plan::newer) files of the target as they are, and returns them.
+    pub fn spare_newer(&mut self) -> Vec<Entry> {
+        let spared = std::mem::take(&mut self.newer);
+        self.files.retain(|file| spared.binary_search_by(|newer| newer.path.cmp(&file.path)).is_err());
+        spared
     }
 
     fn copy(&mut self, entry: Entry) {
@@ -120,6 +135,13 @@ pub(super) fn is_same(source: &Entry, target: &Entry) -> bool {
         _ => same_time,
     };
     same_content && source.size == target.size && source.executable == target.executable
+}
+
+/// Whether a file of the target was modified later than that of the source, and may have other content.
+fn is_newer(target: &Entry, source: &Entry) -> bool {
+    let is_later =
+        target.modified.zip(source.modified).is_some_and(|(one, other)| one > other && !one.is_same(other));
+    is_later && !target.is_folder() && (target.blake3.is_none() || target.blake3 != source.blake3)
 }
 
 /// The paths of a side, by kind; folders without the slash at their end.
@@ -198,6 +220,15 @@ mod tests {
         assert_eq!((plan.files, plan.folders, plan.delete), (vec![], vec![], vec![]));
         let plan = Plan::new(vec![entry("x", "#!", 1)], vec![entry("x", "..", 1)], false, &[]).unwrap();
         assert_eq!(paths(&plan.files), ["x"], "the executable bit");
+    }
+
+    #[test]
+    fn newer_files() {
+        let source = vec![entry("a", "1", 5), entry("b", "1", 5), entry("c", "1", 5), entry("d/", "", 5)];
+        let target = vec![entry("a", "2", 4), entry("b", "2", 6), entry("c", "22", 5), entry("d/", "", 6)];
+        let mut plan = Plan::new(source, target, false, &[]).unwrap();
+        assert_eq!(paths(&plan.spare_newer()), ["b"]);
+        assert_eq!((paths(&plan.files), paths(&plan.folders)), (vec!["a", "c"], vec!["d/"]));
     }
 
     /// If both contents are known, they decide, not the time. A source folder without a time equals any folder.

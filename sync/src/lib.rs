@@ -8,6 +8,7 @@
 //! - `compare` compares the two, with `checksum` by content, and makes a [`Plan`] before anything is written; [`doubt`] notices deletions
 //!   that may not be intended, and `parts` files that were only fetched in part
 //! - [`store()`] copies into the store, and [`fetch()`] to this machine from an [`Origin`], [`many`] files at a time; [`dry_run`] only counts
+//! - [`Attic`] keeps local files that are about to be replaced by older ones
 //! - [`watch`] goes on with what changes, for which `touched` plans only a few paths
 //! - The caller gets [`Event`]s, [`CopyProgress`], a [`Tally`] and [`Failures`]. This crate prints nothing, and asks nobody
 //!
@@ -24,6 +25,7 @@
 //! - A copy is not a snapshot: a file that changes during the copy may arrive in its old or its new state.
 //! - A change that affects neither size nor time is found only with [`Options::checksum`], or during a [`watch`] ([`Seen`]).
 
+mod attic;
 mod checksum;
 mod compare;
 mod disk;
@@ -57,6 +59,7 @@ use std::sync::Arc;
 use gossamer_client::{Attributes, Info, Kind, Modified};
 use gossamer_proto::hash::Hash;
 
+pub use self::attic::Attic;
 pub use self::compare::Plan;
 pub use self::error::Error;
 pub use self::event::{CopyProgress, Event};
@@ -81,7 +84,7 @@ pub enum Direction {
 
 impl Direction {
     /// The path or name that an entry is copied to.
-    fn target(self, pair: &Pair, entry: &Entry) -> String {
+    pub fn target(self, pair: &Pair, entry: &Entry) -> String {
         match self {
             Direction::ToStore => format!("{}{}", pair.there, entry.path),
             Direction::ToHere => pair.here.join(&entry.path).display().to_string(),

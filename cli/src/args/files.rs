@@ -89,6 +89,9 @@ pub(crate) struct Sync {
     /// Delete files that the source does not have
     #[arg(long)]
     pub(crate) delete: bool,
+    /// Skip files that are newer in the target
+    #[arg(long)]
+    pub(crate) keep_newer: bool,
     /// Do not ask, even if the source is empty or most files would be deleted
     #[arg(short, long)]
     pub(crate) yes: bool,

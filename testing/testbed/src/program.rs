@@ -86,8 +86,8 @@ pub fn command(program: impl AsRef<OsStr>) -> Command {
         .for_each(|name| _ = command.env_remove(name));
     // The folders of tests exist only for a moment, so they are not added to the user's list of known folders.
     command.env_remove("NOTIFY_SOCKET").env("GOSSAMER_KNOWN", "/dev/null");
-    // Nothing can be below this, so no command finds or replaces the user's login.
-    command.env("XDG_CONFIG_HOME", "/dev/null");
+    // Nothing can be below this, so no command finds or replaces the user's login, or keeps files in the user's home.
+    command.env("XDG_CONFIG_HOME", "/dev/null").env("XDG_STATE_HOME", "/dev/null");
     command
 }
 

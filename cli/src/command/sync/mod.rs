@@ -22,6 +22,7 @@ use crate::args::{Common, Sync};
 use crate::copier::{Copier, plan_to_here};
 use crate::failure::{FAILED, Failure, NOT_FOUND, REFUSED, USAGE};
 use crate::look_alike;
+use crate::newer::Newer;
 use crate::show::progress::Bar;
 use crate::undo_line;
 
@@ -79,10 +80,15 @@ impl Driver for SyncJob<'_> {
         Ok(plan)
     }
 
-    async fn carry_out(&self, plan: Plan, failures: Failures) -> Result<(), Failure> {
+    async fn carry_out(&self, mut plan: Plan, failures: Failures) -> Result<(), Failure> {
         let Sides { client, direction, pair, .. } = self.sides;
-        let deletes = plan.delete.iter().chain(&plan.clear).any(|entry| !entry.is_folder());
-        if deletes && direction == Direction::ToStore && !self.sync.choice.dry_run {
+        if self.sync.keep_newer {
+            let spared = Newer::of_entries(direction, pair, &plan.spare_newer());
+            if !self.common.quiet {
+                spared.tell_names("leaving");
+            }
+        }
+        if plan.deletes_files() && direction == Direction::ToStore && !self.sync.choice.dry_run {
             let selection =
                 if plan.overwrites { HistorySelection::Changed } else { HistorySelection::Deleted };
             undo_line::prepare(self.common, client, std::slice::from_ref(&pair.there), selection).await?;

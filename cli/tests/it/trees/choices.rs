@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::os::unix::fs::symlink;
+use std::time::{Duration, SystemTime};
 
 use super::tree::scan;
 use crate::usage::User;
@@ -172,4 +173,46 @@ fn a_stored_beside_a_b() {
     assert!(ran.stderr.contains("both/a/ is not deleted"), "{}", ran.stderr);
     assert_eq!(user.run(&["cat", "both/a"]).ok().text(), "changed");
     assert_eq!(user.run(&["cat", "both/a/b"]).ok().text(), "ten bytes!");
+}
+
+/// A newer file of the target is named and can be had back, on either side. With `--keep-newer` it stays.
+#[test]
+fn newer_files() {
+    let user = User::new();
+    let write = |file: &str, text: &str, hours_ago: u64| {
+        fs::write(user.path(file), text).unwrap();
+        let time = SystemTime::now() - Duration::from_secs(hours_ago * 3600);
+        fs::File::open(user.path(file)).unwrap().set_modified(time).unwrap();
+    };
+    let stored = |name: &str| user.run(&["cat", name]).ok().text();
+    fs::create_dir(user.path("mine")).unwrap();
+    write("mine/list", "first", 5);
+    write("mine/plan", "first", 5);
+    assert!(!user.run(&["sync", "./mine", "newer/"]).ok().stderr.contains("newer than"));
+
+    for fetch in [&["sync", "-q", "newer/", "./mine"][..], &["get", "-r", "newer/", "mine"]] {
+        write("mine/list", "later edit", 1);
+        user.run(&["sync", "--keep-newer", "newer/", "./mine"]).ok();
+        assert!(
+            user.run(&["sync", "-n", "newer/", "./mine"]).ok().stderr.contains("would replace 1 file newer")
+        );
+        let said = user.command(fetch).env("XDG_STATE_HOME", user.path("state")).output().unwrap();
+        let said = String::from_utf8(said.stderr).unwrap();
+        let kept = said.lines().find(|line| line.contains("/replaced/")).expect(&said).trim();
+        let texts = [kept.into(), user.path("mine/list")].map(|path| fs::read_to_string(path).unwrap());
+        assert_eq!(texts, ["later edit", "first"]);
+    }
+
+    user.feed(&["put", "-", "newer/plan"], b"a new plan").ok();
+    write("mine/list", "edit", 4);
+    user.run(&["sync", "--keep-newer", "./mine", "newer/"]).ok();
+    assert_eq!([stored("newer/list"), stored("newer/plan")], ["edit", "a new plan"]);
+    let said = user.run(&["sync", "./mine", "newer/"]).ok().stderr;
+    assert!(
+        said.contains("newer than in the source:\n  newer/plan\n") && stored("newer/plan") == "first",
+        "{said}"
+    );
+    let undo = said.lines().find_map(|line| line.strip_prefix("To undo: gossamer ")).expect(&said);
+    user.run(&undo.split(' ').collect::<Vec<_>>()).ok();
+    assert_eq!(stored("newer/plan"), "a new plan");
 }
