@@ -89,9 +89,11 @@ pub(crate) struct Token {
 #[derive(Subcommand, Debug)]
 pub(crate) enum TokenAction {
     /// Replace the token and print the new one
-    #[command(after_help = "Example:\n  gossamer token new > lab.token\n\n\
+    #[command(
+        after_help = "Example:\n  gossamer token new > lab.token.new && mv lab.token.new lab.token\n\n\
         The machines of the cluster take it over by themselves, those that are off as soon as they are back. Open connections \
-        can use files for ten more minutes. New ones with the former token are refused, with exit code 6.")]
+        can use files for ten more minutes. New ones with the former token are refused, with exit code 6."
+    )]
     New {
         /// Somebody else has the token: end open connections at once, shut out standalone queue servers, and list what to check
         #[arg(long)]

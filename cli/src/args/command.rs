@@ -42,7 +42,7 @@ pub(crate) enum Command {
         after_help = "Examples:\n  gossamer get photo.jpg\n  gossamer get trips/2026/rome.jpg /tmp/\n  \
         gossamer get -r trips/2026              (./2026/...)\n  \
         gossamer get -r trips/2026/ photos      (its contents: photos/...)\n  \
-        gossamer get backup/src.tar - | tar x\n  gossamer get beta:trips/rome.jpg        (from cluster beta)\n\n\
+        gossamer get backup/src.tar - | tar t\n  gossamer get beta:trips/rome.jpg        (from cluster beta)\n\n\
         With -r, PATH is the new name of the folder or, with a slash at the end, the folder to put it into. Files that are \
         already there (same size and time, or --checksum) are skipped.\n\
         Interrupted? Run the same command again to resume: what has arrived is kept in a hidden .part file."
@@ -264,7 +264,7 @@ pub(crate) enum Command {
     /// Go on when most voting machines are lost for ever
     #[command(
         after_help = "Examples:\n  gossamer recover                          (what is left, what was lost?)\n  \
-        gossamer recover --lost 1,2               (asks first)\n  gossamer recover --lost 10.1.0.1,10.1.0.2 --yes\n\n\
+        gossamer recover --lost 1,2               (asks first)\n  gossamer recover --lost 10.1.0.1,10.1.0.2\n\n\
         If enough of them can be started again, do that instead: then nothing is lost. The machine that holds most goes on \
         alone, with all its files; the others that are left join it by themselves. A machine that was named as lost and comes \
         back joins, too, or says that it has files that the cluster lacks.\n\
@@ -275,7 +275,7 @@ pub(crate) enum Command {
     #[command(after_help = "Examples:\n  gossamer rescue /mnt/disk/var/lib/gossamer rescued\n  \
         gossamer rescue /mnt/one /mnt/two rescued     (they complete each other)\n  \
         gossamer rescue --dry-run /mnt/one rescued    (what is missing?)\n  \
-        gossamer rescue --at 14:05 /mnt/one rescued   (as the files were then)\n\n\
+        gossamer rescue --at 14:05 /mnt/one earlier   (as the files were then)\n\n\
         It needs no cluster, and changes nothing in a FOLDER, which must not be in use. The file trips/rome.jpg is written to \
         OUT/trips/rome.jpg. Incomplete and damaged files are listed, and the exit code is 1.\n\
         Whether the very last changes were acknowledged cannot be known. They are applied, and what they replaced or deleted is \
@@ -316,8 +316,8 @@ pub(crate) enum Command {
         disable_help_subcommand = true,
         args_conflicts_with_subcommands = true,
         override_usage = "gossamer token [OPTIONS]\n       gossamer token new",
-        after_help = "Examples:\n  gossamer token > lab.token; scp lab.token other-machine:\n  \
-        gossamer up --token-file lab.token    (there)\n  gossamer token new"
+        after_help = "Examples:\n  gossamer token\n  \
+        gossamer up --token-file -    (on another machine: paste it, Enter, Ctrl-D)\n  gossamer token new"
     )]
     Token(Token),
     /// Print or install the root certificates for HTTPS; or replace them
@@ -325,7 +325,7 @@ pub(crate) enum Command {
         disable_help_subcommand = true,
         args_conflicts_with_subcommands = true,
         override_usage = "gossamer trust [OPTIONS]\n       gossamer trust new|switch|keep",
-        after_help = "Examples:\n  gossamer trust --install\n  gossamer trust > lab.pem    (for a single program)\n\n\
+        after_help = "Examples:\n  gossamer trust --install\n  gossamer trust > lab.pem.new && mv lab.pem.new lab.pem    (for one program)\n\n\
         The installed root vouches only for the names of the cluster. The printed bundle also vouches for all private \
         addresses, so do not install that."
     )]

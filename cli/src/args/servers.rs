@@ -145,7 +145,7 @@ pub(crate) enum QueueAction {
     #[command(after_help = "Example:\n  gossamer queue ls")]
     Ls,
     /// Shut a standalone queue server out, and print the new token
-    #[command(after_help = "Example:\n  gossamer queue remove 192.168.1.9:4068 > lab.token")]
+    #[command(after_help = "Example:\n  gossamer queue remove 192.168.1.9:4068")]
     Remove {
         /// Its address, as `gossamer queue ls` prints it
         #[arg(value_parser = address::reached)]

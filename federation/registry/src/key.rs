@@ -14,7 +14,7 @@ const MIN_SECRET_BYTES: usize = 16;
 pub enum KeyError {
     /// The secret is so short that it can be guessed.
     #[error(
-        "a registry key has at least {MIN_SECRET_BYTES} letters; `head -c 32 /dev/urandom | base64 > registry.key` makes a good one"
+        "a registry key has at least {MIN_SECRET_BYTES} letters; `head -c 32 /dev/urandom | base64` prints a good one"
     )]
     Short,
     /// The text is not what [`RegistryKey::hex`] writes.

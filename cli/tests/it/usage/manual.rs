@@ -2,6 +2,7 @@
 
 use super::run;
 use crate::program::{finish, gossamer};
+use std::path::Path;
 use std::process::Stdio;
 
 /// Each shell gets a completion script that knows the commands; the script for bash passes its syntax check.
@@ -49,4 +50,35 @@ fn no_color() {
     assert!(escape(help(&[("CLICOLOR_FORCE", "1")])));
     assert!(!escape(help(&[("CLICOLOR_FORCE", "1"), ("NO_COLOR", "1")])));
     assert!(!escape(help(&[])), "a pipe is no terminal");
+}
+
+/// No example in the help or the docs overwrites a file that could not be made again. A shell empties the target of `>` even if the command
+/// then fails.
+#[test]
+fn examples_can_be_repeated() {
+    let pages = tempfile::tempdir().unwrap();
+    run(&["man", pages.path().to_str().unwrap()]).ok();
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let files = [pages.path(), &root.join("docs"), &root].map(|dir| std::fs::read_dir(dir).unwrap());
+    let mut examples = Vec::new();
+    for file in files.into_iter().flatten().map(|entry| entry.unwrap().path()) {
+        let (begin, end) = match file.extension().and_then(|extension| extension.to_str()) {
+            Some("1") => (".nf\n", ".fi\n"),
+            Some("md") => ("```sh\n", "```"),
+            _ => continue,
+        };
+        let text = std::fs::read_to_string(file).unwrap().replace("\\\n", "");
+        let blocks = text.split(begin).skip(1).filter_map(|rest| rest.split(end).next());
+        let quoted = text.split('`').filter(|piece| piece.starts_with("gossamer ") && !piece.contains('\n'));
+        examples.extend(blocks.flat_map(str::lines).chain(quoted).map(str::to_owned));
+    }
+    assert!(examples.len() > 500, "{}", examples.len());
+    examples.retain(|line| {
+        let target = line.split_once(" > ").and_then(|(_, rest)| rest.split_whitespace().next());
+        let overwrites = target.is_some_and(|file| !file.ends_with(".new"))
+            || ["| tee ", "mkfs", "keyout", "dd if="].iter().any(|word| line.contains(word));
+        overwrites
+            && !["test -e ", "set -C", "gossamer completions "].iter().any(|guard| line.contains(guard))
+    });
+    assert!(examples.is_empty(), "{examples:#?}");
 }
