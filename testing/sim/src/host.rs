@@ -162,11 +162,11 @@ impl Server {
             ..config.compaction
         };
         config.segment_bytes = SEGMENT_BYTES;
-        let (highest, older) = (setup.highest, Cell::new(setup.older && host == Setup::OLDER_HOST));
+        let (highest, next_level) = (setup.highest, Cell::new(setup.first_level(host)));
         let has_chunk_disks = setup.has_chunk_disks(host);
-        let is_upgraded = older.get() && highest > level::FIRST;
+        let is_upgraded = next_level.get() < highest;
         sim.host(host, move || {
-            let highest = if older.replace(false) { level::FIRST } else { highest };
+            let highest = next_level.replace(highest);
             let shutdown = new_shutdown_token(&current);
             allowed_exit.set(None);
             ended.set(false);

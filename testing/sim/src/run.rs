@@ -67,7 +67,11 @@ pub struct Outcome {
 pub fn seed(seed: u64, set_time: &mut dyn FnMut(Duration)) -> Result<Outcome> {
     panics::watch();
     let mut random = SmallRng::seed_from_u64(seed);
-    let setup = Setup::draw(&mut random).with_placement(seed).with_mounts_for(seed).with_size_for(seed);
+    let setup = Setup::draw(&mut random)
+        .with_placement(seed)
+        .with_mounts_for(seed)
+        .with_size_for(seed)
+        .with_level_for(seed);
     let plan = plan::draw(&mut random, &setup);
     tracing::info!(seed, ?setup, "run");
     let mut sim = Builder::new()

@@ -12,6 +12,9 @@ pub const CLIENTS: usize = 4;
 /// Number of machines that the clients run on.
 pub const CLIENT_HOSTS: usize = 2;
 
+/// The level of the latest release, at which clusters stay until they are upgraded.
+const RELEASED_LEVEL: u32 = 3;
+
 /// The parameters of one run.
 #[derive(Clone, Debug)]
 pub struct Setup {
@@ -39,6 +42,8 @@ pub struct Setup {
     pub highest: u32,
     /// Whether [`Setup::OLDER_HOST`] begins with a program that knows only the first level. It is upgraded at its next start.
     pub older: bool,
+    /// The highest level that the founder knows until its next start.
+    pub founder_level: u32,
     /// Whether two mounts compete for a lease.
     pub has_mounts: bool,
     /// Whether nodes keep their large chunks on further disks, if their programs can.
@@ -54,6 +59,8 @@ pub struct Setup {
 }
 
 impl Setup {
+    /// The host whose node founds the cluster.
+    pub const FOUNDER_HOST: &str = "node-1";
     /// The host whose node may begin with an older program.
     pub const OLDER_HOST: &str = "node-2";
     /// The host whose node may be an arbiter.
@@ -80,12 +87,31 @@ impl Setup {
             collect_every: Duration::from_millis([400, 3000][random.random_range(0..2)]),
             highest: [level::FIRST, level::HIGHEST][copy.random_range(0..=1_u32) as usize],
             older: copy.random(),
+            founder_level: level::HIGHEST,
             has_mounts: false,
             chunk_disks: copy.random(),
             spread: None,
             arbiter: false,
             zones: false,
             is_large: false,
+        }
+    }
+
+    /// Keeps a fifth of the seeds at the level of the latest release, and another fifth until the founder restarts. It draws nothing.
+    pub fn with_level_for(self, seed: u64) -> Self {
+        match seed % 5 {
+            1 => Setup { highest: self.highest.min(RELEASED_LEVEL), ..self },
+            3 => Setup { founder_level: RELEASED_LEVEL, ..self },
+            _ => self,
+        }
+    }
+
+    /// The highest level that the node on a host knows at its first start.
+    pub fn first_level(&self, host: &str) -> u32 {
+        match host {
+            Setup::OLDER_HOST if self.older => level::FIRST,
+            Setup::FOUNDER_HOST => self.founder_level.min(self.highest),
+            _ => self.highest,
         }
     }
 
@@ -129,7 +155,7 @@ impl Setup {
         Provision { is_arbiter: self.arbiter && host == Setup::ARBITER_HOST, zone, space_bytes: None }
     }
 
-    /// Gives one seed in eight mounts, which need the highest level. Nothing is drawn for that, so the other seeds stay as they are.
+    /// Gives one seed in eight mounts and the highest level. Nothing is drawn for that, so the other seeds stay as they are.
     pub fn with_mounts_for(self, seed: u64) -> Self {
         if seed % 8 == 2 {
             Setup { has_mounts: true, highest: level::HIGHEST, older: false, ..self }
