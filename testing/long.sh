@@ -35,12 +35,12 @@ long_disks() { GOSSAMER_LONG=1200 suite gossamer-nemesis --test it; }
 
 long_releases() {
     local commit
-    # Releases 0.1.0 and 0.2.0.
-    for commit in b6aee0f e956c171; do
+    # Releases 0.1.0, 0.2.0 and 0.3.0.
+    for commit in b6aee0f e956c171 70dac6b4; do
         [ -n "${GOSSAMER_RELEASES:-}" ] || testing/testbed/release $commit target/releases
     done
     GOSSAMER_RELEASES=$(readlink -e "${GOSSAMER_RELEASES:-target/releases}") \
-        suite gossamer --test it -- lan::releases:: lan::rise:: lan::relays::beside lan::copies::in_an
+        suite gossamer --test it -- lan::releases:: lan::rise:: lan::relays::beside lan::copies::in_an lan::undo::in_an
 }
 
 long_sizes() {

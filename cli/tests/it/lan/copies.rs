@@ -263,7 +263,9 @@ fn in_an_upgraded_cluster() {
         lab.end("h2");
         cluster.clients.up(&["h2", "h3", "h4"]);
         cluster.clients.wait_voters(CLIENT, 3);
-        cluster.sh("g config set copies 2 --yes").fails(6, "level 3");
+        if level_of(&released) < level::PLACEMENT {
+            cluster.sh("g config set copies 2 --yes").fails(6, "level 3");
+        }
         cluster.sh("g config set level now").ok();
         cluster.status("the level", |status| status["level"].as_u64() >= Some(level::PLACEMENT.into()));
         cluster.sh("g config set copies 2 --yes").ok();

@@ -32,6 +32,7 @@ mod no_broadcasts;
 mod power_cycles;
 mod recovered_apart;
 mod relays;
+mod released_backups;
 mod releases;
 mod renumber;
 mod replaced;

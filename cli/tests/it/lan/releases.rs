@@ -1,7 +1,8 @@
 //! Compatibility with released programs: their data folders can be opened, and their nodes run in one cluster with new ones.
 //! `GOSSAMER_RELEASES` names a folder that contains `NAME-gossamer.zst` and `NAME-folders.tar.zst` for each release. The archive has
 //! data folders `h1`, `h2`, …, the cluster's `token`, and the output of `ls -r --json` and `config --json` in `files.jsonl` and
-//! `config.jsonl`. From level 2 on, it also has `reader-key`, `ended-key` and `s3-secret`. `testing/testbed/release` makes both files.
+//! `config.jsonl`. From level 2 on, it also has `reader-key`, `ended-key` and `s3-secret`; from level 3 on, `roots.pem`, and a `backup`
+//! with its `backup-key`. `testing/testbed/release` makes both files.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -109,6 +110,10 @@ fn open(lab: &Lab, left: &Path, released: &str) {
             assert_access_kept(lab, &clients, left);
             assert_objects_kept(lab, there[0], left);
         }
+        if released_level >= level::HISTORY {
+            assert_past_kept(lab, &clients, there[0], left);
+            assert_people_and_mounts_kept(lab, &clients, there[0], left);
+        }
     };
     assert_kept();
     let ours = format!("{}/bin/gossamer", lab.path("").display());
@@ -144,12 +149,17 @@ fn open(lab: &Lab, left: &Path, released: &str) {
     };
     let before = sockets();
     let domains = ["config", "set", "s3-domains", "s3.example.org"];
-    clients.run(CLIENT, &domains).fails(6, "needs level 3");
+    assert_eq!(clients.status(CLIENT).unwrap()["level"], released_level);
+    if released_level < level::S3_DOMAINS {
+        clients.run(CLIENT, &domains).fails(6, "needs level 3");
+    }
     clients.run(CLIENT, &["config", "set", "level", "now"]).ok();
     clients.run(CLIENT, &domains).ok();
     wait("the level", || clients.status(CLIENT).filter(|status| status["level"] == HIGHEST));
     clients.verify(CLIENT, MEMBERS);
-    clients.run(CLIENT, &["trust"]).fails(3, "config set lan tls");
+    if released_level < level::ADDRESS {
+        clients.run(CLIENT, &["trust"]).fails(3, "config set lan tls");
+    }
     assert_eq!(sockets(), before, "an upgrade opens no port");
     assert_kept();
 }
@@ -186,6 +196,41 @@ fn assert_objects_kept(lab: &Lab, host: &str, left: &Path) {
         let answer = gateway.request("GET", path, &[]);
         assert!(answer.contains(expected), "{path}: {answer}");
     }
+}
+
+/// The snapshot, S3 versions with their lock, the policy and the backup are there.
+fn assert_past_kept(lab: &Lab, clients: &Clients<'_>, host: &str, left: &Path) {
+    assert_eq!(clients.run(CLIENT, &["cat", "--at", "before", "history/file"]).ok().text().trim(), "first");
+    clients.run(CLIENT, &["cat", "--at", "before", "history/deleted"]).ok();
+    let versions = clients.run(CLIENT, &["ls", "--versions", "--json", "versions/public/locked"]).ok().json();
+    let locked = versions.iter().filter(|version| version["locked_until_ms"].is_u64());
+    assert_eq!((versions.len(), locked.count()), (2, 1), "{versions:?}");
+    Gateway { lab, host, login: None }.request("GET", "versions/public/locked", &[]);
+
+    let [target, key] = ["backup", "backup-key"].map(|name| left.join(name).display().to_string());
+    clients.run(CLIENT, &["backup", "check", &target, "--key-file", &key]).ok();
+    let listed = clients.run(CLIENT, &["backup", "ls", &target, "--key-file", &key, "--json"]).ok().json();
+    assert_eq!(listed.len(), 1, "{listed:?}");
+}
+
+/// The password and the root certificates are the same, and a mount finds what an earlier one has left.
+fn assert_people_and_mounts_kept(lab: &Lab, clients: &Clients<'_>, host: &str, left: &Path) {
+    let sign_in = r#"curl -fsS --noproxy '*' http://127.0.0.1:4069/api/session -H 'origin: http://127.0.0.1:4069' \
+        -H 'x-gossamer: 1' -d '{"name": "anna", "password": "fixture-password"}'"#;
+    lab.run(host, &["sh", "-c", sign_in]).ok();
+    assert_eq!(
+        clients.run(CLIENT, &["trust"]).ok().text(),
+        fs::read_to_string(left.join("roots.pem")).unwrap()
+    );
+    if lacks(&[Need::Fuse, Need::Program("python3")]) {
+        return;
+    }
+    let look = "import os, sys; os.chdir(sys.argv[1]); it = os.stat('link'); \
+        print(os.readlink('link'), oct(it.st_mode), it.st_uid, it.st_gid, os.listxattr('link'))";
+    let at = tempfile::tempdir().unwrap();
+    let at = at.path().to_str().unwrap();
+    let seen = clients.run(CLIENT, &["mount", "mounted/folder/", at, "--", "python3", "-c", look, at]).ok();
+    assert_eq!(seen.text(), "patched 0o100640 1234 5678 ['user.colour']\n");
 }
 
 fn lines(path: &Path) -> Vec<Value> {

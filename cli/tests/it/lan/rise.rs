@@ -42,8 +42,10 @@ fn after_the_last_machine() {
         NODES[1..].iter().for_each(|node| lab.up_with(&released, node, &["--token", &clients.token]));
         clients.wait_voters(CLIENT, 3);
         let before = wait_released_level(&clients, &released);
-        // The released leader would take this for an ordinary replacement.
-        clients.run(CLIENT, &["token", "new", "--leaked"]).fails(6, "needs level 3");
+        if before < level::LEAKS {
+            // The released leader would take this for an ordinary replacement.
+            clients.run(CLIENT, &["token", "new", "--leaked"]).fails(6, "needs level 3");
+        }
 
         let ended = AtomicBool::new(false);
         let written = thread::scope(|scope| {

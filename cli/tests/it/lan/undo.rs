@@ -111,6 +111,9 @@ fn in_an_upgraded_cluster() {
         let Some(lab) = Lab::start(2) else { return };
         let programs = tempfile::tempdir().unwrap();
         let released = release.program(programs.path());
+        if level_of(&released) >= level::HISTORY {
+            continue;
+        }
         lab.up_with(&released, "h1", &["--cluster", "lab"]);
         let clients = Clients::new(&lab, lab.token("h1"));
         let assert_no_undo = || {
