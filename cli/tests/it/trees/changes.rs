@@ -21,8 +21,14 @@ fn sync_makes_equal() {
         let there = format!(":sync{seed}/x/");
         for round in 0..3 {
             let ran = user.run(&["sync", "--delete", "--yes", "mine", &there]).ok();
-            let undo_lines = usize::from(ran.stderr.contains("; deleted "));
-            assert_eq!(stderr_lines(&ran).len(), 1 + undo_lines, "{}", ran.stderr);
+            // The times are random, so some replaced files are newer, and named.
+            let newer = ran
+                .stderr
+                .lines()
+                .filter(|line| line.contains("newer than") || line.starts_with("  "))
+                .count();
+            let undo_lines = usize::from(ran.stderr.contains("; deleted ") || newer > 0);
+            assert_eq!(stderr_lines(&ran).len(), 1 + newer + undo_lines, "{}", ran.stderr);
             user.run(&["sync", "--delete", "--yes", &there, "./other"]).ok();
             assert_equal(&mine, &other);
             for args in [["mine", &there], [&there, "./other"]] {

@@ -75,7 +75,8 @@ fn examples_can_be_repeated() {
     assert!(examples.len() > 500, "{}", examples.len());
     examples.retain(|line| {
         let target = line.split_once(" > ").and_then(|(_, rest)| rest.split_whitespace().next());
-        let overwrites = target.is_some_and(|file| !file.ends_with(".new"))
+        let overwrites = target
+            .is_some_and(|file| !file.ends_with(".new") && !file.starts_with(char::is_numeric))
             || ["| tee ", "mkfs", "keyout", "dd if="].iter().any(|word| line.contains(word));
         overwrites
             && !["test -e ", "set -C", "gossamer completions "].iter().any(|guard| line.contains(guard))

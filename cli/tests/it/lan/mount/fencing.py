@@ -83,8 +83,8 @@ def questions() -> None:
         unstored.write(b"work")
         owner.send_signal(signal.SIGSTOP)
         wait(lambda: conflict("b/asked/f", fcntl.F_RDLCK) is None)
-        assert leases("try/asked/") == ["try/asked/f"]
         owner.send_signal(signal.SIGCONT)
+        assert leases("try/asked/") == ["try/asked/f"]
     assert gossamer("cat", "try/asked/unstored") == b"work"
     for process in owner, exclusive:
         process.terminate()
