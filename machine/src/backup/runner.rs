@@ -38,6 +38,9 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 /// A run fails if its target gives no sign of life for this long. A slow USB stick may need a minute to sync some packs.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(120);
 
+/// A network folder that hangs does not keep a job from starting for longer than this.
+const REVIEW_TIMEOUT: Duration = Duration::from_secs(3);
+
 /// What the jobs of a machine share.
 #[derive(Clone)]
 pub(crate) struct Runner {
@@ -106,16 +109,37 @@ impl Runner {
 
     /// Runs a job whenever it is due, if this machine has its file.
     async fn attend(self, node: ServingNode, listed: BackupJob) {
-        let mut changes = node.catalogue.access_changes();
+        let (mut changes, mut is_site_reviewed) = (node.catalogue.access_changes(), false);
         loop {
             let (dir, name) = (self.dir.clone(), listed.name.clone());
             match self.world.blocking.run(move || Job::read(&dir, &name)).await {
                 Ok(Some(job)) if job.id[..] == listed.id => {
-                    Box::pin(self.run_if_due(&node, &listed, job)).await
+                    self.show(&listed, None);
+                    // The log may not be replayed yet, and a later result must not be overwritten.
+                    if !is_site_reviewed && node.raft.barrier(RPC).await.is_ok() {
+                        is_site_reviewed = true;
+                        Box::pin(self.review_site(&node, &listed, &job)).await;
+                    }
+                    Box::pin(self.run_if_due(&node, &listed, job)).await;
                 }
                 _ => self.link.progress.send_modify(|all| drop(all.insert(listed.id.clone(), None))),
             }
             let _ = timeout(SCHEDULE_INTERVAL, changes.changed()).await;
+        }
+    }
+
+    /// Adds a warning to the last run if its backup turns out to be on one of this machine's disks. An older program may have made it, or
+    /// the disks have changed since.
+    async fn review_site(&self, node: &ServingNode, listed: &BackupJob, job: &Job) {
+        let (location, dir) = (job.location.clone(), self.dir.clone());
+        let examined = self.world.blocking.run(move || SiteRisk::find_for_present(&location, &dir));
+        let Ok(Some(risk)) = timeout(REVIEW_TIMEOUT, examined).await else { return };
+        if let Some(current) =
+            find_current(&node.catalogue, listed).filter(|current| current.problem().is_none())
+            && let Some(run) = current.succeeded
+        {
+            let problem = one_line(&risk.explain(&listed.name));
+            self.report(listed, Kind::Succeeded(BackupRun { problem, ..run })).await;
         }
     }
 
@@ -125,7 +149,6 @@ impl Runner {
             find_current(&node.catalogue, listed)
                 .filter(|current| schedule::is_due(current, job.time.as_ref(), now_ms))
         };
-        self.show(listed, None);
         if find_due().is_none() || node.raft.barrier(RPC).await.is_err() {
             return;
         }

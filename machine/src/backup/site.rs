@@ -8,6 +8,7 @@ use std::fs;
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
+use gossamer_backup::format::Owner;
 use gossamer_backup::target::Location;
 use gossamer_cluster_node::storage::disks;
 use gossamer_world::{World, mounts};
@@ -61,6 +62,12 @@ impl SiteRisk {
         } else {
             check_fstab(root).err().map(|_| SiteRisk::Unmounted)
         }
+    }
+
+    /// The same, but only if the target is there. The bare mount point of a disk that is away is no risk.
+    pub(super) fn find_for_present(location: &Location, dir: &Path) -> Option<SiteRisk> {
+        let is_present = matches!(location, Location::Folder(root) if root.join(Owner::FILE).exists());
+        is_present.then(|| SiteRisk::find(location, dir)).flatten()
     }
 
     /// Returns the risk for the job `name`, with the way out.

@@ -1,21 +1,39 @@
 //! Backups as docs/backup.md describes them, up to the loss of all machines.
 
+mod health;
+mod jobs;
+mod released;
 mod spread;
 
 use std::fs;
+use std::path::PathBuf;
 
 use gossamer_testbed::install;
+use tempfile::TempDir;
 
+use super::clients::Clients;
 use super::health::http_get;
 use super::lab::Lab;
 use crate::cluster::wait;
 use crate::content;
+use crate::program::CommandResult;
 
 const FORMAT: &str = include_str!("../../../../../docs/backup-format.md");
 const MACHINES: [&str; 3] = ["h1", "h2", "h3"];
 
 fn path(lab: &Lab, host: &str, name: &str) -> String {
     lab.path(host).join(name).display().to_string()
+}
+
+/// Runs `gossamer backup` with words that have no blanks.
+#[track_caller]
+fn backup(clients: &Clients<'_>, host: &str, words: &str) -> CommandResult {
+    clients.run(host, &Vec::from_iter(["backup"].into_iter().chain(words.split(' '))))
+}
+
+/// A folder that is on another file system than the data folders.
+fn other_disk() -> TempDir {
+    tempfile::tempdir_in("/dev/shm").unwrap()
 }
 
 /// A follower backs up to the S3 gateway of another cluster, and is killed meanwhile. Then all machines are erased, and come back.
@@ -114,6 +132,11 @@ fn folder() {
     assert!(clients.run("h1", &["status"]).ok().text().contains("usb OVERDUE") && !fs::exists(&usb).unwrap());
     clients.run("h1", &["backup", "rm", "usb"]).ok();
     wait("the secrets to be removed", || fs::metadata(format!("{data}/backup-jobs/usb")).err());
+    assert_eq!(
+        clients.run("h1", &["backup", "key", "usb"]).ok().stdout,
+        fs::read(&key).unwrap(),
+        "it was only printed"
+    );
     lab.end("h1");
     fs::remove_dir_all(&data).unwrap();
 
@@ -135,7 +158,8 @@ fn folder() {
         );
     }
 
-    let packs = fs::read_dir(format!("{away}/packs")).unwrap().map(|entry| entry.unwrap().path());
+    let list = |folder: PathBuf| fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+    let packs = list(format!("{away}/packs/2").into()).flat_map(list);
     let pack = packs.max_by_key(|pack| pack.metadata().unwrap().len()).unwrap();
     let mut damaged = fs::read(&pack).unwrap();
     damaged[1_500_000] ^= 1;
@@ -163,5 +187,8 @@ fn folder() {
     fs::write(format!("{usb}/owner"), "?").unwrap();
     assert!(clients.run("h1", &["backup", "check", "new"]).exit(1).output().contains("added again"));
     wait("the warning", || clients.status("h1")?["backups"][0]["problem"].as_str()?.find("found damage"));
+    add(&key).ok();
+    clients.run("h1", &["backup", "run", "new"]).ok();
+    clients.run("h1", &["backup", "check", "new"]).ok();
     clients.verify("h1", 1);
 }
