@@ -5,6 +5,8 @@
 mod check;
 mod item;
 
+use std::future::ready;
+
 use futures_util::{StreamExt, TryStreamExt, stream};
 use gossamer_client::folders::{Sum, is_bucket};
 use gossamer_client::mount::MountError;
@@ -102,7 +104,7 @@ impl Plan {
         let target = if let Mode::Send { client, .. } = &self.mode { client } else { &self.client };
         let files = stream::iter(self.items.iter().map(|item| self.list_steps(item)).collect::<Vec<_>>())
             .flatten()
-            .try_filter(|step| std::future::ready(!name::is_folder(&step.to)));
+            .try_filter(|step| ready(!name::is_folder(&step.to)));
         let checked = files.and_then(move |step| async move {
             let checked = condition::check(&target.at_present(), &step.to, self.condition_of(&step)).await;
             checked.map_err(|error| blame(error, &[&step.from, &step.to]))?;

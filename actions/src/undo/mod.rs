@@ -11,6 +11,8 @@ mod changes;
 mod previous;
 mod survey;
 
+use std::future::ready;
+
 use futures_util::{StreamExt, TryStreamExt, stream};
 use gossamer_client::folders::Sum;
 use gossamer_client::history::{self, HistorySelection};
@@ -148,16 +150,17 @@ impl Plan {
 
     /// Lists the short-lived files that stay deleted.
     pub fn list_left_out(&self) -> Items<'_, Restore> {
-        self.list_all().try_filter(|restore| std::future::ready(self.request.leaves_out(restore))).boxed()
+        self.list_all()
+            .try_filter(|restore| ready(self.request.leaves_out(restore) && !restore.old.is_folder()))
+            .boxed()
     }
 
     /// Lists the records that come back, with those of folders. One that something is in the way of is an error.
     pub fn preview(&self) -> Items<'_, Restore> {
-        let wanted =
-            self.list_all().try_filter(|restore| std::future::ready(!self.request.leaves_out(restore)));
+        let wanted = self.list_all().try_filter(|restore| ready(!self.request.leaves_out(restore)));
         let checked = wanted.and_then(|restore| {
             let checked = self.survey.check(&restore).map_err(|error| blame(error, &[&restore.old.name]));
-            std::future::ready(checked.map(|()| restore))
+            ready(checked.map(|()| restore))
         });
         // Without anything counted, nobody was asked.
         if self.survey.count.records == 0 { stream::empty().boxed() } else { checked.boxed() }

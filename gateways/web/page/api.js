@@ -65,6 +65,10 @@ export function unreachable(base) {
 /**
  * Sends a request to a machine and returns its JSON. `base` is the address of a machine other than the one that served the page. Such a
  * machine is sent a ticket, and never a cookie.
+ * @param {string} method
+ * @param {string} path
+ * @param {unknown} [body]
+ * @param {{base?: string, ticket?: string, signal?: AbortSignal, timeout?: number}} [options]
  */
 export async function ask(method, path, body, { base = '', ticket, signal, timeout = ANSWER_MS } = {}) {
   const headers = usualHeaders(base);
