@@ -70,8 +70,8 @@ impl<'a, 'w> Lineage<'a, 'w> {
         let is_added = first.record.named_since() > since;
         let chosen = if is_added {
             self.find_first_save(first, current)?
-        } else if first.record.size == 0 && first.is_unfinished() {
-            // The moment lies between the truncation or creation and the first write.
+        } else if first.is_unfinished() && (first.record.size == 0 || first.record.version > since) {
+            // The moment lies between the truncation or creation and the first write, or a burst has dropped its record.
             match self.find_save_before(&first)? {
                 Some(save) => Some(save),
                 None => self.find_first_save(first, current)?,

@@ -47,8 +47,14 @@ impl Mounted {
 
     fn correct(&mut self, name: &str, content: &str, save: SaveState, replaced: SaveState) -> u64 {
         let posix = Some(v1::Posix { inode: 7, mode: REGULAR | 0o644, ..Default::default() });
-        let revision =
-            v1::Revision { posix, save: save.into(), replaced_save: replaced.into(), ..Default::default() };
+        let exists = self.store.catalogue.file(name).unwrap().is_some();
+        let revision = v1::Revision {
+            kind: if exists { v1::RevisionKind::Rewrite } else { v1::RevisionKind::New }.into(),
+            posix,
+            save: save.into(),
+            replaced_save: replaced.into(),
+            ..Default::default()
+        };
         self.send(Kind::Put(v1::PutSmall {
             revision: Some(Box::new(revision)),
             ..put(name, content.as_bytes())
@@ -217,9 +223,9 @@ fn short_lived_files() {
     mount.store.now_ms += 60_000;
     mount.send(remove("try/photo"));
     assert!(!mount.all().contains(&since));
-    for selection in [HistorySelection::Deleted, HistorySelection::Changed] {
+    for (selection, chosen) in [(HistorySelection::Deleted, busy[17]), (HistorySelection::Changed, busy[9])] {
         let list = v1::ListHistory { since: Some(since), ..Default::default() };
-        assert_eq!(versions(&mount.list(selection, list.clone()), |_| true), [busy[17], by_command, photo]);
+        assert_eq!(versions(&mount.list(selection, list.clone()), |_| true), [chosen, by_command, photo]);
         let all = mount.list(selection, v1::ListHistory { lists_short_lived: true, ..list.clone() });
         assert_eq!(versions(&all, |entry| entry.is_short_lived), [journal]);
         let named = v1::ListHistory { prefix: "try/journal".into(), is_exact: true, ..list };
@@ -230,7 +236,7 @@ fn short_lived_files() {
 
     // The journal of a running transaction is not replaced by an earlier one.
     mount.save("try/journal", "hot");
-    assert_eq!(mount.changed(since), [busy[17], by_command, photo]);
+    assert_eq!(mount.changed(since), [busy[9], by_command, photo]);
 }
 
 /// Without marks, the empty record of a mount and its journals are still recognized, and no row gets a field of level 4.
