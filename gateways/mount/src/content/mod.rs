@@ -1,7 +1,9 @@
 //! Files from [`open`] to close: [`mod@write`] and [`attributes`] collect changes in a [`draft`], whose [`overlay`] covers the stored version
-//! for [`read`], until [`commit`] stores it. [`risk`] says when that must not wait, and [`saves`] where a program's save ends.
+//! for [`read`], until [`commit`] stores it. [`risk`] says when that must not wait, and [`saves`] where a program's save ends,
+//! with a guess by [`closer`].
 
 pub(crate) mod attributes;
+mod closer;
 mod commit;
 pub(crate) mod draft;
 pub(crate) mod open;

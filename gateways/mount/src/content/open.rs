@@ -3,17 +3,18 @@
 //! The kernel opens a node that it may have found a second ago. If the name may belong to another file by now, the answer is ESTALE, at which
 //! the kernel looks the path up again. It does so only once, so the second attempt takes the file that this lookup has found.
 
-use std::path::Path;
 use std::sync::Arc;
 
 use gossamer_client::mount::File;
 use rustix::io::{Errno, Result};
 use tokio::time::Instant;
 
+use super::closer::Closer;
 use super::read::ReadAhead;
 use super::saves::Finisher;
 use crate::locks::LockOwner;
 use crate::names::find::{CACHE_TIME, Detail, Freshness};
+use crate::names::path;
 use crate::node::{NodeId, Place};
 use crate::state::{FileSystem, State};
 
@@ -40,16 +41,6 @@ pub(crate) struct Handle {
     /// Whether its next write waits until it is stored.
     pub(super) is_at_risk: bool,
     pub(super) ahead: ReadAhead,
-}
-
-impl Handle {
-    /// Whether a flush by this thread is most likely the last one. A shell closes a copy before the first write, and children close theirs
-    /// when they begin or end.
-    fn is_closed_by(&self, thread: u32) -> bool {
-        let is_of_opener =
-            || thread == self.opener || Path::new(&format!("/proc/{thread}/task/{}", self.opener)).exists();
-        self.awaits_close && self.has_written && is_of_opener()
-    }
 }
 
 /// An `open` that the kernel is about to repeat.
@@ -107,13 +98,15 @@ impl FileSystem {
         owner: LockOwner,
         thread: u32,
     ) -> Result<()> {
-        let is_last = self.state().handles.get(&handle).is_some_and(|handle| handle.is_closed_by(thread));
+        let closer = self.state().find_closer(handle, thread);
         let (id, purpose) = self.state().note_close(handle)?;
         self.unlock_all(id, |lock| lock.owner == owner);
         if purpose == Purpose::Read {
             return Ok(());
         }
-        if is_last {
+        if let Some(closer) = closer
+            && closer.is_last().await
+        {
             self.state().saves.presume_closed(id, handle);
         }
         let waits = match self.with_node(id, |node| node.place.clone())? {
@@ -195,6 +188,13 @@ impl State {
             },
         );
         Ok(handle)
+    }
+
+    /// Describes a flush that may end a save. A shell closes a copy before the first write, and a delayed file waits for its release anyway.
+    fn find_closer(&self, handle: HandleId, thread: u32) -> Option<Closer> {
+        let handle = self.handles.get(&handle).filter(|handle| handle.awaits_close && handle.has_written)?;
+        let node = self.nodes.get(&handle.node).filter(|node| matches!(node.place, Place::Stored))?;
+        Some(Closer { thread, opener: handle.opener, part: path::split(&node.path).1.to_owned() })
     }
 
     /// The newest handle of a node whose first `close` is still to come.

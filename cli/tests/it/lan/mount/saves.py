@@ -31,6 +31,19 @@ def with_a_child(path: str) -> None:
         file.write(NEW[4:])
 
 
+def left_to_a_child(path: str) -> None:
+    """The parent's close looks like the end of the save."""
+    closed, closing = os.pipe()
+    with open(path, "wb", buffering=0) as file:
+        file.write(NEW[:4])
+        if not (child := os.fork()):
+            os.read(closed, 1)
+            file.write(NEW[4:])
+            os._exit(0)
+    os.write(closing, b".")
+    os.waitpid(child, 0)
+
+
 def through_a_map(path: str) -> None:
     with open(path, "w+b") as file:
         file.truncate(len(NEW))
@@ -59,6 +72,7 @@ SAVERS: dict[str, Callable[[str], object]] = {
     "pieces": sh('exec 3>"$0"; echo new >&3; /bin/echo new >&3'),
     "vim": sh('mv "$0" "$0~"; cat new >"$0"; rm "$0~"'),
     "rename": sh('cat new >"$0.tmp"; mv "$0.tmp" "$0"'),
+    "copy": with_a_copy_closed,
     "child": with_a_child,
     "map": through_a_map,
     "two": beside_another_handle,
@@ -95,13 +109,13 @@ def each_saver(at: str) -> None:
     for name, save in SAVERS.items():
         overwrite(f"{at}/{name}", save, len(NEW))
         assert saves(f"{at}/{name}") == [3, len(NEW)], (name, events("saves", f"{at}/{name}"))
-    overwrite(f"{at}/copy", with_a_copy_closed, len(NEW))
+    overwrite(f"{at}/heir", left_to_a_child, len(NEW))
     overwrite(f"{at}/empty", sh(': >"$0"'), 0)
     sh('cat new >"$0"')(f"{at}/empty")
 
 
 def each_undo(at: str) -> None:
-    for name in [*SAVERS, "copy"]:
+    for name in [*SAVERS, "heir"]:
         assert undo(f"{at}/{name}") == b"old", name
     assert undo(f"{at}/empty") == b""
 
@@ -132,7 +146,7 @@ begin()
 Path("new").write_bytes(NEW)
 for log, options in ("saves", ["--saves"]), ("changes", []):
     with open(log, "w") as out:
-        subprocess.Popen(["gossamer", "watch", "--json", "try/", *options], stdout=out)
+        subprocess.Popen(["gossamer", "watch", "--json", "try/", *options], stdout=out, stderr=subprocess.DEVNULL)
     wait(Path(log).read_text)
 for at, options in ("shared", []), ("exclusive", ["--exclusive"]):
     process = mount(f"try/{at}/", at, *options)
