@@ -23,7 +23,10 @@ impl FileSystem {
         let id = NodeId::of(entry);
         let is_taken = match self.with_node(id, |node| (node.place.clone(), node.path.clone())) {
             Err(_) => false,
-            Ok((Place::Stored, former)) if former == path::of(&entry.name) => false,
+            // The node of a folder without a record may have taken over a later folder of that name, which is gone again.
+            Ok((Place::Stored, former)) if former == path::of(&entry.name) => {
+                self.with_node(id, |node| node.is(entry)) == Ok(false)
+            }
             Ok((Place::Stored, _)) if !entry.is_folder() => false,
             Ok((Place::Stored, former)) => {
                 let there = self.find(&former, Freshness::Recent, Detail::Entry).await?;
