@@ -35,7 +35,7 @@ pub(super) fn ended(
         unix_ms: context.best_ms(),
         by: draft.name_of(context.by),
         kind: kind.into(),
-        by_mount: tells_mount.then_some(context.mount != 0),
+        by_mount: tells_mount.then_some(context.mount != 0 && !context.rolls_back),
     };
     Old {
         record: record.clone(),
