@@ -18,6 +18,7 @@ use gossamer_proto::history::bucket_of;
 use gossamer_proto::mount::MAX_SILENCE;
 use gossamer_proto::v1::ListDifferences;
 use gossamer_sync::many::WRITE_CONCURRENCY;
+use gossamer_world::known_bug::{self, KnownBug};
 use tokio::time::{Instant, sleep};
 
 use crate::names::{Items, is_file, read_entry};
@@ -203,6 +204,7 @@ impl Rollback<'_> {
                 let copy = lease.restore(&restore.old.name, restore.old.version, restore.condition()).await;
                 copy.map(|version| restore.version = Some(version))
             }
+            Step::Remove(_) if known_bug::is_back(KnownBug::RollbackKeepsAddedFiles) => Ok(()),
             Step::Remove(info) => lease.remove(&info.name, info.version).await.map(drop),
         };
         let record = step.record();

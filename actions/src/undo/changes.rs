@@ -6,6 +6,7 @@ use futures_util::{StreamExt, TryStreamExt};
 use gossamer_client::folders::Sum;
 use gossamer_client::history::{self, FolderSnapshot, HistorySelection, ListHistory};
 use gossamer_client::{Client, Info};
+use gossamer_world::known_bug::{self, KnownBug};
 
 use super::Restore;
 use crate::Error;
@@ -85,6 +86,7 @@ impl Source {
     pub(super) async fn count_added(&self, client: &Client, folder: &str) -> Result<u64, Error> {
         match self {
             Source::History(None) => Ok(0),
+            _ if known_bug::is_back(KnownBug::AddedFilesUncounted) => Ok(0),
             Source::History(since) => {
                 let list = ListHistory {
                     since: *since,

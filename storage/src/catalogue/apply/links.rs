@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use gossamer_records::{level, v1};
+use gossamer_world::known_bug::{self, KnownBug};
 
 use super::CommandContext;
 use super::draft::Draft;
@@ -83,7 +84,8 @@ fn has_sleeping_links(draft: &Draft<'_>) -> bool {
 
 /// Returns the numbers of the links to a file, and why they sleep.
 fn find_links(draft: &Draft<'_>, name: &str) -> Vec<(u64, Option<Sleep>)> {
-    let Some(access) = draft.head.access.as_ref().filter(|_| has_sleeping_links(draft)) else {
+    let may_sleep = has_sleeping_links(draft) && !known_bug::is_back(KnownBug::LinkOutlivesFile);
+    let Some(access) = draft.head.access.as_ref().filter(|_| may_sleep) else {
         return Vec::new();
     };
     access.clients.links_to(name).map(|(number, key)| (number, key.asleep.get(name).cloned())).collect()

@@ -6,6 +6,7 @@
 
 use gossamer_records::object;
 use gossamer_records::v1::{self, EndingKind};
+use gossamer_world::known_bug::{self, KnownBug};
 
 use super::walk::Walk;
 use crate::catalogue::rows::old::{self, Old, Retainer};
@@ -120,7 +121,10 @@ impl<'a, 'w> Lineage<'a, 'w> {
         first: Old,
         current: Option<&v1::FileRecord>,
     ) -> Result<Option<Old>, BackendError> {
-        let is_save = |old: &Old| !old.is_unfinished() && !old.is_placeholder();
+        let is_save = |old: &Old| {
+            (!old.is_unfinished() && !old.is_placeholder())
+                || known_bug::is_back(KnownBug::UnfinishedSaveIsFirstState)
+        };
         let mut step = first;
         for _ in 0..SINGLE_STEPS {
             if is_save(&step) {
@@ -189,7 +193,9 @@ fn can_undo(old: &Old) -> bool {
 /// Whether a mount has deleted or moved a record soon after it was written. Below level 4, a mount's inode is the only sign of that.
 fn has_left_quickly(old: &Old) -> bool {
     let is_of_mount = || old.record.posix.is_some_and(|posix| posix.inode != 0 && posix.mode != 0);
-    old.was_brief() && old.ending.by_mount.unwrap_or_else(is_of_mount)
+    old.was_brief()
+        && old.ending.by_mount.unwrap_or_else(is_of_mount)
+        && !known_bug::is_back(KnownBug::JournalsRevived)
 }
 
 fn is_same(old: &Old, current: &v1::FileRecord) -> bool {

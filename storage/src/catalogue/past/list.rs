@@ -8,6 +8,7 @@ use gossamer_records::limits::LIST_PAGE;
 use gossamer_records::name;
 use gossamer_records::rights::Rights;
 use gossamer_records::v1::{self, EndingKind, HistorySelection};
+use gossamer_world::known_bug::{self, KnownBug};
 
 use super::file::listed;
 use super::lineage::{Choice, Lineage};
@@ -220,7 +221,11 @@ impl Past<'_> {
             (Selection::All, _) => {
                 let old = old_below(below)?;
                 let number = old.as_ref().map(|old| old.record.version);
-                let is_step = |old: &Old| old.is_unfinished() && old.ending.kind() == EndingKind::Replaced;
+                let is_step = |old: &Old| {
+                    old.is_unfinished()
+                        && old.ending.kind() == EndingKind::Replaced
+                        && !known_bug::is_back(KnownBug::UnfinishedSaveIsPrevious)
+                };
                 let old = old.filter(|old| page.list.lists_unfinished || !is_step(old));
                 Visit { number, ..last(old.filter(|old| self.check(old.rights(), name).is_ok())) }
             }
