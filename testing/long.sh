@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154 # ./test sets `built` and `results`
 # The parts of `./test --long`, which sources this file. Each prints its results; docs/reliability.md explains the figures.
 
-long_parts=(packages seeds drops bugs relays disks releases sizes s3 address mounts nemesis spread back failover fuzz soak overload)
+long_parts=(packages seeds drops bugs relays journeys disks releases sizes s3 address mounts nemesis spread back failover fuzz soak overload)
 
 unpack_program() {
     local archives
@@ -31,6 +31,7 @@ long_seeds() { "$built/gossamer-sim" seeds "${GOSSAMER_SEEDS:-0..10000}"; }
 long_drops() { "$built/gossamer-sim" drops 0..20000; }
 long_bugs() { "$built/gossamer-sim" bugs; }
 long_relays() { "$built/gossamer-sim" relays 0..3; }
+long_journeys() { "$built/gossamer-journeys" seeds "$seed..$((seed + 2000))"; }
 long_disks() { GOSSAMER_LONG=1200 suite gossamer-nemesis --test it; }
 
 long_releases() {

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gossamer_client::mount::Replace;
-use gossamer_client::{Bytes, Client};
+use gossamer_client::{Bytes, Client, Modified};
 use rustix::fs::FileType;
 use rustix::io::{Errno, Result};
 
@@ -22,7 +22,7 @@ use crate::names::change::{Name, New};
 use crate::names::path;
 use crate::node::NodeId;
 use crate::state::FileSystem;
-use crate::{Config, Error};
+use crate::{Config, Error, Owner};
 
 /// The one thread and process that makes all calls.
 const CALLER: u32 = 1;
@@ -45,6 +45,14 @@ pub struct Listed {
     pub part: String,
     /// `None` for a folder.
     pub size: Option<u64>,
+}
+
+/// What `stat` shows of a file, as far as a copy can have it, too.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Stat {
+    mode: u32,
+    owner: Owner,
+    modified: Modified,
 }
 
 impl StandIn {
@@ -104,6 +112,18 @@ impl StandIn {
         let size = self.fs.stat(file.node).await?.size;
         let content = self.fs.read(file.node, file.handle, 0..size).await;
         self.close(file).await.and(content)
+    }
+
+    /// `stat`.
+    pub async fn stat(&self, path: &str) -> Result<Stat> {
+        let Attributes { mode, owner, modified, .. } = self.look_up(&self.find_name(path).await?).await?;
+        Ok(Stat { mode, owner, modified })
+    }
+
+    /// `chmod`.
+    pub async fn change_mode(&self, path: &str, permissions: u32) -> Result<()> {
+        let update = Update { permissions: Some(permissions), ..Update::default() };
+        self.fs.update(self.find_node(path).await?, update).await.map(drop)
     }
 
     /// `opendir`, `readdir` and `closedir`.

@@ -1,0 +1,93 @@
+//! One `gossamer up` in this process: on free ports of loopback, with a runtime and a temporary folder of its own.
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
+use anyhow::{Context, Result};
+use gossamer_client::{Client, Token, Trust, World};
+use gossamer_machine::Config;
+use gossamer_machine::config::{MqttAt, Ports, Surroundings, Tuning};
+use gossamer_proto::level;
+use tempfile::TempDir;
+use tokio::runtime::{Builder, Runtime};
+use tokio_util::sync::CancellationToken;
+
+use super::waiter::Waiter;
+
+/// Disk space to keep free, less than on a real machine.
+pub(super) const RESERVE_BYTES: u64 = 16 << 20;
+
+pub(crate) struct Machine {
+    pub(super) waiter: Waiter,
+    pub(super) token: Token,
+    /// It has the token.
+    pub(super) client: Client,
+    queue: SocketAddr,
+    pub(super) page: SocketAddr,
+    pub(super) s3_url: String,
+    /// It is dropped before the folder, and ends all servers at once.
+    _runtime: Runtime,
+    folder: TempDir,
+}
+
+impl Machine {
+    /// Starts in a restored data folder, or founds a cluster in an empty one. Returns when the cluster is at the highest level.
+    pub(super) fn start(folder: TempDir) -> Result<Machine> {
+        let runtime = Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
+        let waiter = Waiter(runtime.handle().clone());
+        let bound = waiter.wait(gossamer_machine::Machine::bind(configure(folder.path().to_owned())?))?;
+        let token = bound.token().context("the machine has no token")?;
+        let queue = bound.queue_server().context("the machine has no queue server")?;
+        let s3_url = bound.s3_url().context("the machine serves no S3")?;
+        runtime.spawn(Box::pin(bound.run(CancellationToken::new())));
+        let machine = Machine {
+            client: connect(&waiter, queue.grpc, token.clone())?,
+            waiter,
+            token,
+            queue: queue.grpc,
+            page: queue.http,
+            s3_url,
+            _runtime: runtime,
+            folder,
+        };
+        machine.waiter.poll("the highest level", async || {
+            let nodes = machine.client.describe().await.ok()?.nodes;
+            nodes.into_iter().filter_map(|node| node.report).find(|report| report.level == level::HIGHEST)
+        })?;
+        Ok(machine)
+    }
+
+    pub(super) fn data_folder(&self) -> PathBuf {
+        self.folder.path().to_owned()
+    }
+
+    /// A client of its own, as another program would have.
+    pub(super) fn connect(&self, key: Token) -> Result<Client> {
+        connect(&self.waiter, self.queue, key)
+    }
+}
+
+fn configure(dir: PathBuf) -> Result<Config> {
+    let free = Some("127.0.0.1:0".parse()?);
+    Ok(Config {
+        dir,
+        surroundings: Surroundings::Isolated,
+        ports: Ports {
+            queue: free,
+            http: free,
+            node: free,
+            data: free,
+            s3: free,
+            mqtt: Some(MqttAt::Off),
+            drip: None,
+        },
+        tuning: Tuning { reserve_bytes: Some(RESERVE_BYTES), ..Tuning::default() },
+        has_page: true,
+        ..Config::default()
+    })
+}
+
+fn connect(waiter: &Waiter, queue: SocketAddr, key: Token) -> Result<Client> {
+    let plain = gossamer_client::Config::new(World::real(), vec![queue.to_string()]);
+    waiter.wait(async { Client::new(gossamer_client::Config { trust: Trust::Cluster(key.into()), ..plain }) })
+}

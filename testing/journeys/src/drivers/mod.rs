@@ -1,0 +1,116 @@
+//! The real side: a machine in this process, and what its user has at hand. All calls block, and have a deadline.
+//!
+//! # Layout
+//! - [`machine`]: starts and stops it; [`waiter`]: waits for a call
+//! - [`command`], [`page`], [`s3`], [`mount`]: its interfaces; [`disks`]: its backups
+
+mod command;
+mod disks;
+mod machine;
+mod mount;
+mod page;
+mod s3;
+mod waiter;
+
+use std::collections::BTreeMap;
+
+use anyhow::Result;
+use bytes::Bytes;
+use gossamer_mount::stand_in::Stat;
+
+use self::command::{Command, Since};
+use self::disks::Disks;
+use self::machine::Machine;
+use self::mount::Mount;
+use self::page::{Link, Page};
+use self::s3::S3;
+use crate::model::{Author, Label};
+
+/// What every interface can do. Names are full ones, and those of folders end with a slash.
+pub(crate) trait Interface {
+    /// The sizes of all files.
+    fn list_files(&self) -> Result<BTreeMap<String, u64>>;
+    fn read_file(&self, name: &str) -> Result<Bytes>;
+    fn put_file(&self, name: &str, bytes: Bytes) -> Result<()>;
+    /// Removes a file, or a folder with all that is in it.
+    fn remove(&self, scope: &str) -> Result<()>;
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Via {
+    Command,
+    Page,
+    S3,
+    Mount,
+}
+
+impl Via {
+    pub(crate) const ALL: [Via; 4] = [Via::Command, Via::Page, Via::S3, Via::Mount];
+
+    pub(crate) fn author(self) -> Author {
+        if self == Via::Mount { Author::Mount } else { Author::Other }
+    }
+}
+
+/// The machine, and what outlives it.
+pub(crate) struct Site {
+    pub(crate) running: Running,
+    pub(crate) disks: Disks,
+    pub(crate) moments: BTreeMap<Label, Marked>,
+    pub(crate) links: BTreeMap<Label, Link>,
+}
+
+/// A moment that the user has noted.
+pub(crate) struct Marked {
+    pub(crate) since: Since,
+    /// The model has neither modes nor times, so a rollback is compared with what the mount showed.
+    pub(crate) stats: BTreeMap<String, Stat>,
+}
+
+/// A machine with its interfaces.
+pub(crate) struct Running {
+    pub(crate) command: Command,
+    pub(crate) page: Page,
+    pub(crate) s3: S3,
+    pub(crate) mount: Mount,
+    /// It is dropped last.
+    pub(crate) machine: Machine,
+}
+
+impl Site {
+    /// Founds a cluster with an empty bucket.
+    pub(crate) fn found() -> Result<Site> {
+        let machine = Machine::start(tempfile::tempdir()?)?;
+        command::add_keys(&machine)?;
+        let running = Running::connect(machine)?;
+        running.s3.make_bucket()?;
+        Ok(Site { running, disks: Disks::new()?, moments: BTreeMap::new(), links: BTreeMap::new() })
+    }
+
+    /// Gives the machine up for one that is restored from the disk.
+    pub(crate) fn replace_machine(&mut self) -> Result<()> {
+        self.running = Running::connect(self.disks.restore_machine()?)?;
+        Ok(())
+    }
+
+    pub(crate) fn interface(&self, via: Via) -> &dyn Interface {
+        match via {
+            Via::Command => &self.running.command,
+            Via::Page => &self.running.page,
+            Via::S3 => &self.running.s3,
+            Via::Mount => &self.running.mount,
+        }
+    }
+}
+
+impl Running {
+    fn connect(machine: Machine) -> Result<Running> {
+        Ok(Running {
+            command: Command::connect(&machine)?,
+            page: Page::sign_in(&machine)?,
+            s3: S3::connect(&machine)?,
+            mount: Mount::start(&machine)?,
+            machine,
+        })
+    }
+}

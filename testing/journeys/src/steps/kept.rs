@@ -1,0 +1,62 @@
+//! Journeys that have found a fault, or that seeds seldom draw. They are written out, because each new kind of step changes all seeds.
+
+use std::rc::Rc;
+
+use super::Step;
+use super::files::{Put, Remove};
+use super::rollback::{Course, RollBack};
+use super::sharing::{Link, MoveWithRights};
+use super::undo::{Mark, UndoDeletions, UndoFile};
+use crate::dice::HOME;
+use crate::drivers::Via;
+use crate::model::{Content, Label, MomentKind};
+
+type Steps = Vec<Rc<dyn Step>>;
+
+pub(crate) fn list_journeys() -> Vec<Steps> {
+    vec![return_to_remade_folder(), undo_removal_by_rollback(), move_successor_of_linked_file()]
+}
+
+/// A folder has no record, then one from the mount, and then none again. The mount must still be able to enter it.
+fn return_to_remade_folder() -> Steps {
+    vec![
+        put(Via::Page, "home/old/a", 10),
+        remove(Via::Page, "home/old/a"),
+        put(Via::Mount, "home/old/a", 20),
+        remove(Via::S3, "home/old/"),
+        Rc::new(UndoFile { name: "home/old/a".to_owned() }),
+    ]
+}
+
+/// A rollback has a mount session, but what it removes is no journal.
+fn undo_removal_by_rollback() -> Steps {
+    vec![
+        Rc::new(Mark { label: Label(1), kind: MomentKind::Index }),
+        put(Via::Command, "home/notes", 10),
+        Rc::new(RollBack { folder: HOME, to: Label(1), course: Course::Command, way_back: Label(2) }),
+        Rc::new(UndoDeletions { via: Via::Command, folder: HOME, since: Some(Label(1)) }),
+    ]
+}
+
+/// A sleeping link must not follow the next file of its name.
+fn move_successor_of_linked_file() -> Steps {
+    vec![
+        put(Via::Command, "home/docs/a", 10),
+        Rc::new(Link { label: Label(1), scope: "home/docs/a".to_owned() }),
+        remove(Via::Command, "home/docs/a"),
+        put(Via::Command, "home/docs/a", 20),
+        Rc::new(MoveWithRights {
+            via: Via::Command,
+            from: "home/docs/a".to_owned(),
+            to: "home/docs/b".to_owned(),
+        }),
+    ]
+}
+
+fn put(via: Via, name: &str, size: u64) -> Rc<dyn Step> {
+    Rc::new(Put { via, name: name.to_owned(), content: Content::of_size(size) })
+}
+
+fn remove(via: Via, scope: &str) -> Rc<dyn Step> {
+    Rc::new(Remove { via, scope: scope.to_owned() })
+}

@@ -1,0 +1,23 @@
+//! Runs the program of the journeys. Its output says what has failed, and how to repeat it.
+
+use std::process::Command;
+
+/// `./test --long` takes many more.
+const SEEDS: &str = "0..12";
+
+#[test]
+fn seeds_pass() {
+    run(&["seeds", SEEDS]);
+}
+
+#[test]
+fn kept_journeys_pass() {
+    run(&["kept"]);
+}
+
+fn run(arguments: &[&str]) {
+    let program = Command::new(env!("CARGO_BIN_EXE_gossamer-journeys")).args(arguments).output();
+    let ran = program.expect("the program starts");
+    let said = [ran.stdout, ran.stderr].concat();
+    assert!(ran.status.success(), "{}", String::from_utf8_lossy(&said));
+}
