@@ -12,7 +12,7 @@ use gossamer_world::read_only::ReadOnly;
 use super::RescueError;
 use super::store::open_store;
 use crate::folder::FolderError;
-use crate::storage::disks::{extents_dir, is_present, own_dir, read_label, read_list};
+use crate::storage::disks::{extents_dir, own_dir, read_label, read_list};
 use crate::storage::extents::{self, Chunks};
 
 /// An opened chunk disk. Nothing on it is changed.
@@ -50,9 +50,15 @@ impl DeadDisks {
         let given: Vec<_> =
             paths.iter().filter_map(|path| Some(read_label(reading, path).ok()??.id)).collect();
         for folder in folders {
-            for listed in read_list(reading, folder).unwrap_or_default().disks {
-                if is_present(reading, &listed).unwrap_or(false) {
-                    paths.push(listed.path.into());
+            let list = read_list(reading, folder).unwrap_or_default().disks;
+            // The disks may have swapped places.
+            let labels: Vec<_> = list
+                .iter()
+                .filter_map(|at| Some((read_label(reading, &at.path).ok()??.id, &at.path)))
+                .collect();
+            for listed in &list {
+                if let Some((_, path)) = labels.iter().find(|(id, _)| *id == listed.id) {
+                    paths.push(path.into());
                 } else if !given.contains(&listed.id) {
                     disks.lacking.push(format!("the disk that {} had at {}", folder.display(), listed.path));
                 }

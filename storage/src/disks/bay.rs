@@ -9,6 +9,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use gossamer_records::v1::{DiskLabel, DiskReport, DiskUse, ListedDisk};
 use gossamer_world::World;
 use gossamer_world::detachable::{Detachable, Detached};
@@ -34,6 +35,8 @@ pub(super) struct Bay {
     /// [`ListedDisk::added_at`] as of the last time that the disk was tried or seen to work.
     tried_at: u64,
     total_bytes: u64,
+    /// The id of another disk that the last attempt has found at this path.
+    pub(super) other_disk: Option<Bytes>,
 }
 
 impl Bay {
@@ -41,7 +44,16 @@ impl Bay {
         let world = World { files: disk_files(Path::new(&listed.path)), ..world.clone() };
         let files = Detachable::new(world.files.clone(), world.blocking, FIRST_PATIENCE);
         files.detach(Detached::Released);
-        Bay { listed, world, files, lock: None, patience: FIRST_PATIENCE, tried_at: 0, total_bytes: 0 }
+        Bay {
+            listed,
+            world,
+            files,
+            lock: None,
+            patience: FIRST_PATIENCE,
+            tried_at: 0,
+            total_bytes: 0,
+            other_disk: None,
+        }
     }
 
     pub(super) fn slot(&self) -> Slot {
@@ -52,6 +64,11 @@ impl Bay {
     /// Whether this is the same disk in the same place.
     pub(super) fn is_for(&self, listed: &ListedDisk) -> bool {
         (&self.listed.id, &self.listed.path, self.listed.slot) == (&listed.id, &listed.path, listed.slot)
+    }
+
+    /// Whether the disk was not at its path when it was last looked for.
+    pub(super) fn is_absent(&self) -> bool {
+        matches!(self.files.detached(), Some(Detached::Absent(_)))
     }
 
     /// Takes the disk out if it is no longer at its path.
@@ -76,6 +93,7 @@ impl Bay {
             _ => {}
         }
         self.tried_at = self.listed.added_at;
+        self.other_disk = None;
         self.attach_files();
         self.stamp().map_err(|why| self.files.detach(why)).ok()
     }
@@ -86,9 +104,12 @@ impl Bay {
             io::ErrorKind::WouldBlock => Detached::Absent("another process uses it".to_owned()),
             _ => Detached::Absent(error.to_string()),
         };
-        let read = || match read_label(&world, path).map_err(absent)? {
+        let mut read = || match read_label(&world, path).map_err(absent)? {
             Some(label) if label.id == self.listed.id => Ok(label),
-            Some(_) => Err(Detached::Absent("another disk is there".to_owned())),
+            Some(label) => {
+                self.other_disk = Some(label.id);
+                Err(Detached::Absent("another disk is there".to_owned()))
+            }
             None => Err(Detached::Absent(String::new())),
         };
         read()?;

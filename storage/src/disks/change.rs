@@ -63,6 +63,9 @@ impl Editor {
             label => label.map_err(DiskError::at(&own_dir(path)))?,
         };
         let is_it = |listed: &ListedDisk| label.as_ref().is_some_and(|label| label.id == listed.id);
+        if let Some(label) = &label {
+            self.trade_places(&label.id, &text);
+        }
         if self.list.disks.iter().any(|listed| listed.path == text && !is_it(listed)) {
             return Err(DiskError::Absent(path.to_owned()));
         }
@@ -80,6 +83,17 @@ impl Editor {
         self.list.cluster_id = new.cluster_id;
         self.list.disks.push(ListedDisk { path: text, id, slot, is_leaving: false, added_at });
         Ok(added)
+    }
+
+    /// Notes that the listed disk `id` was found at the `path` of another one, which is expected at its former path from now on. Disks in
+    /// any order find their places by repeating this.
+    pub(super) fn trade_places(&mut self, id: &[u8], path: &str) {
+        let disks = &mut self.list.disks;
+        let found = disks.iter().position(|disk| disk.id == id);
+        if let Some((found, expected)) = found.zip(disks.iter().position(|disk| disk.path == path)) {
+            let former_path = std::mem::replace(&mut disks[found].path, path.to_owned());
+            disks[expected].path = former_path;
+        }
     }
 
     /// Lets the data folder take large chunks.

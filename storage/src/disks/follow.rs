@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use bytes::Bytes;
 use gossamer_records::v1::{DiskList, DiskReport, DiskReports, DiskUse};
 use gossamer_world::World;
 use gossamer_world::files::Lock;
@@ -58,7 +59,12 @@ impl Disks {
     ) -> Result<Arc<Chunks>, ChunkError> {
         let mut following = self.following();
         let following = following.get_or_insert_default();
-        let present: Vec<_> = following.bays.iter_mut().filter_map(Bay::open).collect();
+        let mut present: Vec<_> = following.bays.iter_mut().filter_map(Bay::open).collect();
+        if let Some(list) = self.find_swapped(&following.bays) {
+            self.arrange_bays(&mut following.bays, &list);
+            following.list = list;
+            present.extend(following.bays.iter_mut().filter_map(Bay::open));
+        }
         let chunks =
             Chunks::open_with_disks(&self.world, &self.folder.join("extents"), backend, config, &present)?;
         chunks.set_takes_large(Slot::FOLDER, !following.list.spares_folder);
@@ -93,6 +99,7 @@ impl Disks {
     pub(super) fn check(&self, chunks: &Chunks) -> Result<(), ChunkError> {
         let mut following = self.following();
         let Some(following) = following.as_mut() else { return Ok(()) };
+        self.find_swapped(&following.bays);
         let listed =
             self.remove_emptied(following, chunks).and_then(|()| read_list(&self.world, &self.folder));
         match listed {
@@ -113,8 +120,26 @@ impl Disks {
         Ok(())
     }
 
-    fn adopt(&self, following: &mut Following, list: DiskList, chunks: &Chunks) {
-        let bays = &mut following.bays;
+    /// Changes the list if absent disks were found at the paths of others, and returns it then.
+    fn find_swapped(&self, bays: &[Bay]) -> Option<DiskList> {
+        let is_absent = |id: &Bytes| bays.iter().any(|bay| bay.listed.id == id && bay.is_absent());
+        let found = bays.iter().filter_map(|bay| Some((bay.other_disk.as_ref()?, &bay.listed.path)));
+        let found: Vec<_> = found.filter(|(id, _)| is_absent(id)).collect();
+        if found.is_empty() {
+            return None;
+        }
+        let saved = Editor::open(&self.world, &self.folder).and_then(|mut editor| {
+            found.iter().for_each(|(id, path)| editor.trade_places(id, path));
+            editor.save().map(|()| editor.list().clone())
+        });
+        match &saved {
+            Ok(_) => tracing::info!("disks have swapped places, and are used where they are now"),
+            Err(error) => tracing::warn!(%error, "disks have swapped places, but their list was not changed"),
+        }
+        saved.ok()
+    }
+
+    fn arrange_bays(&self, bays: &mut Vec<Bay>, list: &DiskList) {
         bays.retain(|bay| list.disks.iter().any(|listed| bay.is_for(listed)));
         for listed in &list.disks {
             match bays.iter_mut().find(|bay| bay.is_for(listed)) {
@@ -122,7 +147,11 @@ impl Disks {
                 None => bays.push(Bay::new(&self.world, &self.disk_files, listed.clone())),
             }
         }
-        bays.iter().for_each(|bay| chunks.set_takes_large(bay.slot(), !bay.listed.is_leaving));
+    }
+
+    fn adopt(&self, following: &mut Following, list: DiskList, chunks: &Chunks) {
+        self.arrange_bays(&mut following.bays, &list);
+        following.bays.iter().for_each(|bay| chunks.set_takes_large(bay.slot(), !bay.listed.is_leaving));
         chunks.set_takes_large(Slot::FOLDER, !list.spares_folder);
         following.list = list;
     }

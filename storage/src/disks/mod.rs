@@ -16,6 +16,7 @@
 //!
 //! # Invariants
 //! - Only adding creates `DISK/gossamer`, so nothing is written below a mount point whose disk is absent.
+//! - A disk is known by its label. The list follows disks that are found at each other's paths.
 //! - A disk of another cluster is never used, because Collects would empty it.
 //!
 //! # What it does not guarantee

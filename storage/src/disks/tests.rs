@@ -57,6 +57,21 @@ impl Machine {
         (disks, chunks)
     }
 
+    /// Gives each path the files that the path with this number had.
+    fn mount(&self, order: [usize; 3]) {
+        let contents = order.map(|from| files_below(&self.memories[from], Path::new(PATHS[from])));
+        for ((memory, path), files) in self.memories.iter().zip(PATHS).zip(contents) {
+            memory.wipe();
+            let disk = world(memory);
+            for (name, content) in files {
+                let file = Path::new(path).join(name);
+                let (dir, name) = (file.parent().unwrap(), file.file_name().unwrap().to_str().unwrap());
+                disk.files.create_dir_all(&extents_dir(path)).unwrap();
+                gossamer_world::small_file::replace(&disk, dir, name, content).unwrap();
+            }
+        }
+    }
+
     fn store(&self, chunks: &Chunks, count: u64) -> Vec<Hash> {
         let hashes: Vec<Hash> = (0..count).map(|seed| put(chunks, seed, LARGE_BYTES)).collect();
         chunks.sync().unwrap();
@@ -67,6 +82,17 @@ impl Machine {
 
 fn world(memory: &Memory) -> World {
     World { files: Arc::new(memory.clone()), blocking: Blocking::Inline, ..World::real() }
+}
+
+/// The label and the extents of the disk at `path`.
+fn files_below(memory: &Memory, path: &Path) -> Vec<(PathBuf, Vec<u8>)> {
+    let extents = memory.list(&extents_dir(path)).unwrap().into_iter().map(|name| extents_dir("").join(name));
+    let read = |name: PathBuf| {
+        let content =
+            gossamer_world::small_file::read_bytes(&world(memory), &path.join(&name), DISK_BYTES as usize);
+        (name, content.unwrap().unwrap().to_vec())
+    };
+    extents.chain([own_dir("").join("label")]).map(read).collect()
 }
 
 fn states(disks: &Disks, chunks: &Chunks) -> Vec<DiskUse> {
@@ -119,6 +145,31 @@ fn a_disk_fails() {
     let later: Vec<Hash> = (20..32).map(|seed| put(&chunks, seed, LARGE_BYTES)).collect();
     assert_eq!(states(&disks, &chunks), [DiskUse::Working, DiskUse::Failed]);
     assert_eq!(readable(&chunks, &later), 12);
+}
+
+/// Disks that are mounted at each other's paths are found in any order: at a start, while the node runs, and by `add`.
+#[test]
+fn disks_swap_places() {
+    let machine = Machine::new();
+    machine.add(2, b"ours").unwrap();
+    let (disks, chunks) = machine.start();
+    let hashes = machine.store(&chunks, 12);
+    disks.close();
+    drop(chunks);
+
+    machine.mount([1, 2, 0]);
+    let (disks, chunks) = machine.start();
+    assert_eq!((readable(&chunks, &hashes), chunks.missing_count()), (12, 0));
+    assert_eq!(states(&disks, &chunks), [DiskUse::Working; 3]);
+
+    machine.mount([1, 0, 2]);
+    assert!((0..4).any(|_| states(&disks, &chunks) == [DiskUse::Working; 3]));
+    assert_eq!((readable(&chunks, &hashes), chunks.missing_count()), (12, 0));
+
+    machine.mount([1, 0, 2]);
+    assert_eq!(machine.add(0, b"ours").unwrap(), Added::Again);
+    assert!((0..4).any(|_| states(&disks, &chunks) == [DiskUse::Working; 3]));
+    assert_eq!(readable(&chunks, &hashes), 12);
 }
 
 /// Nothing is written where a disk is absent. Its chunks return with it, also if it was absent at a start and is back at the next.
