@@ -44,6 +44,11 @@ pub(super) async fn admit(lead: &Lead, join: v1::Join, term: u64) -> Answer {
         v1::Admit { storage_id: join.storage_id, capacity: join.capacity, machine_key, ..Default::default() };
     let before = recorded_admission(lead, &admit).await;
     let is_new = before.is_none();
+    if is_new && join.node_id != 0 && epoch(lead, join.node_id) != 0 {
+        // A recovery or restore has left this member behind. It learns that from the epoch, and joins under another storage id or not at
+        // all. So no node would ever answer under an id that it got here.
+        return joined(lead, join.node_id);
+    }
     let admitted = match before {
         Some((before, true)) => Ok(before),
         _ => {
@@ -88,11 +93,19 @@ pub(super) async fn admit(lead: &Lead, join: v1::Join, term: u64) -> Answer {
     {
         return failed(Err(error));
     }
+    joined(lead, node_id)
+}
+
+fn epoch(lead: &Lead, node_id: u64) -> u64 {
+    lead.peers.target(node_id).epoch.unwrap_or(0)
+}
+
+fn joined(lead: &Lead, node_id: u64) -> Answer {
     let joined = v1::Joined {
         cluster_id: lead.cluster_id.clone(),
         node_id,
         cluster_name: lead.cluster_name.clone(),
-        epoch: lead.peers.target(node_id).epoch.unwrap_or(0),
+        epoch: epoch(lead, node_id),
         holds: true,
     };
     Answer::Done(outcome::Kind::Joined(joined))

@@ -63,21 +63,22 @@ pub(super) async fn situation(
     now.ready = reports.keys().copied().filter(may_vote).collect();
     let former: BTreeSet<u64> = view.voters.iter().chain(&view.replicas).copied().collect();
     let own = lead.report.borrow().clone();
+    // After a restore, release 0.3.0 gave a returning folder a second id, which the folder does not know.
+    let has_idle_replica = view.replicas.iter().any(|replica| !reports.contains_key(replica));
     let claims: Vec<(u64, &v1::Former)> = reports
         .iter()
         .chain([(&view.id, &own)])
         .flat_map(|(id, report)| report.replaces.iter().map(|former| (*id, former)))
-        .filter(|(_, claimed)| former.contains(&claimed.node_id))
+        .filter(|(_, claimed)| has_idle_replica || former.contains(&claimed.node_id))
         .collect();
     if !claims.is_empty() {
         let catalogue = lead.catalogue.clone();
         let members = lead.config.world.blocking.run(move || catalogue.members()).await?;
         // The storage id is the proof: only the old folder knew it, and that folder has lost the old node's log.
-        let proven = |former: &v1::Former| {
-            members.iter().any(|(node, id)| (*node, id) == (former.node_id, &former.storage_id))
-        };
-        let proven = claims.into_iter().filter(|(_, former)| proven(former));
-        let proven = proven.map(|(id, former)| (former.node_id, id));
+        let proven = claims.into_iter().filter_map(|(new, former)| {
+            let (old, _) = members.iter().find(|(_, storage_id)| *storage_id == former.storage_id)?;
+            Some((*old, new))
+        });
         let takes_over = |(old, new): &(u64, u64)| view.voters.contains(old) && now.ready.contains(new);
         now.successors = proven.clone().filter(takes_over).collect();
         now.superseded = proven.map(|(old, _)| old).filter(|old| view.replicas.contains(old)).collect();
