@@ -233,6 +233,10 @@ fn tell_event(event: Event, quiet: bool) {
                 tell!("gossamer: nor are {} more like these", paths.len() - MAX_NAMES_SHOWN);
             }
         }
+        Event::MayBeUnreadable(prefix) => tell!(
+            "gossamer: the cluster may lack the content of some files. Those in {prefix} that look unchanged are stored again only \
+             with the token; see `gossamer status`"
+        ),
         Event::Unwatched(folder, error) => {
             let remedy = match Errno::from_io_error(error) {
                 Some(Errno::NOSPC) => ". It has too many folders: raise fs.inotify.max_user_watches",

@@ -18,6 +18,8 @@ pub enum Event<'a> {
     KeptUnreadable(usize, &'a str),
     /// These paths are kept in this folder in the store, because the local disk could not hold them. Each comes with the reason.
     KeptUnfit(&'a BTreeMap<String, String>, &'a str),
+    /// The cluster may lack content, and does not tell this client whether files with this prefix are affected.
+    MayBeUnreadable(&'a str),
     /// The system does not report changes in this folder, so it is compared again and again.
     Unwatched(&'a Path, &'a io::Error),
 }

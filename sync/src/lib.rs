@@ -6,7 +6,7 @@
 //! - [`fit`] ignores differences that only the local disk causes: how it stores times and permissions (`disk`), and which names it treats
 //!   as equal ([`names`])
 //! - `compare` compares the two, with `checksum` by content, and makes a [`Plan`] before anything is written; [`doubt`] notices deletions
-//!   that may not be intended, and `parts` files that were only fetched in part
+//!   that may not be intended, and `parts` files that were only fetched in part; `unreadable` adds equal files whose content is lost
 //! - [`store()`] copies into the store, and [`fetch()`] to this machine from an [`Origin`], [`many`] files at a time; [`dry_run`] only counts
 //! - [`Attic`] keeps local files that are about to be replaced by older ones
 //! - [`watch`] goes on with what changes, for which `touched` plans only a few paths
@@ -48,6 +48,7 @@ pub mod survey;
 mod tally;
 pub mod there;
 mod touched;
+mod unreadable;
 mod walk;
 pub mod watch;
 

@@ -11,6 +11,7 @@ use gossamer_world::World;
 use crate::doubt::{FileCounts, perhaps_unmounted};
 use crate::many::{Failures, LOOKUP_CONCURRENCY};
 use crate::there::there;
+use crate::unreadable::Repairs;
 use crate::walk::{WalkResult, walk};
 use crate::{Direction, Entry, Error, Event, Exclude, Options, Pair, Plan, checksum, fit, parts};
 
@@ -65,13 +66,14 @@ pub async fn to_store(
         options.delete.then(|| FileCounts::of(&walked.entries, &there).with_disks(&walked.entries, &there));
     let unmounted =
         (!options.delete || walked.incomplete).then(|| perhaps_unmounted(&walked.entries, &there));
+    let repairs = Repairs::find(client, pair, &walked.entries, &there, options).await;
     let mut plan = Plan::new(walked.entries, there, options.delete, &walked.unknown)
         .map_err(|names| conflict(pair, &names))?;
     if let Some(unmounted) = unmounted {
         plan.folders.retain(|folder| !unmounted.contains(&folder.path));
     }
     let doubt = before.filter(|_| !walked.incomplete).and_then(|before| before.doubt(&plan));
-    Ok(Plan { keeps_all: walked.incomplete, doubt, ..plan })
+    Ok(repairs.add_to(Plan { keeps_all: walked.incomplete, doubt, ..plan }))
 }
 
 /// Plans how to copy one local file into the store.
@@ -92,7 +94,8 @@ pub async fn file_to_store(
     if options.checksum {
         checksum::hash(&pair.here, &mut here, &there, failures).await;
     }
-    Plan::new(here, there, false, &[]).map_err(|names| conflict(pair, &names))
+    let repairs = Repairs::find(client, pair, &here, &there, options).await;
+    Ok(repairs.add_to(Plan::new(here, there, false, &[]).map_err(|names| conflict(pair, &names))?))
 }
 
 /// Plans how to copy one file from the store to this machine.

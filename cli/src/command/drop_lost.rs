@@ -76,7 +76,7 @@ pub(super) async fn run(common: &Common, args: &Verify) -> Result<(), Failure> {
 
 async fn confirm(files: &str) -> Result<(), Failure> {
     let meaning = format!(
-        "no machine has the whole content of {files}; storing the same content again would repair that"
+        "no machine has the whole content of {files}; `gossamer backup refill`, or storing the same content again, would repair that"
     );
     if !question::can_be_asked() {
         return Err(Failure::new(USAGE, format!("{meaning}. Nothing was done; --yes drops what is listed")));

@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use gossamer_client::NodeVerify;
+use gossamer_client::history::{ListedVersion, Unreadable};
+use gossamer_client::{Client, NodeVerify};
 use gossamer_proto::hex;
+use gossamer_proto::name::internal;
 use serde::Serialize;
 
 use super::{client, copies, nodes};
@@ -12,6 +14,9 @@ use crate::args::Common;
 use crate::cause;
 use crate::failure::{FAILED, Failure};
 use crate::show::{self, size, tell};
+
+const WAYS_OUT: &str = "Get their content from a backup with `gossamer backup refill TARGET`, store the same content again, or give \
+                        them up: `gossamer verify --drop-lost`";
 
 /// The result for a node in JSON. Fields are only ever added.
 #[derive(Serialize)]
@@ -91,28 +96,8 @@ pub(super) async fn run(common: &Common) -> Result<(), Failure> {
     if report.nodes.is_empty() {
         return Err(Failure::new(FAILED, "verify: no node answered; see `gossamer nodes`"));
     }
-    if is_bad_everywhere(&report.nodes) {
-        let what = "verify: some chunks are bad on every node; store the same content again, or give those files and their old \
-                    versions up: `gossamer verify --drop-lost`";
-        return Err(Failure::new(FAILED, what));
-    }
-    // With `copies N`, only its assignees miss a chunk that is lost.
-    if wrong > 0
-        && unread == 0
-        && let Ok(lost) = client.lost().await
-        && !lost.is_empty()
-    {
-        let names: BTreeSet<&str> =
-            lost.iter().filter_map(|record| Some(record.file.as_ref()?.name.as_str())).collect();
-        names.iter().for_each(|name| tell!("lost: {name}"));
-        let what = "verify: no node has all of these files, or of their old versions; store the same content again, or give them up: \
-                    `gossamer verify --drop-lost`";
-        return Err(Failure::new(FAILED, what));
-    }
-    if unread > 0 && client.describe().await.is_ok_and(|description| copies::has_unheard_shards(&description))
-    {
-        let what = "verify: large files may be lost with the silent nodes; start those, or `gossamer node remove` them, and verify again";
-        return Err(Failure::new(FAILED, what));
+    if wrong > 0 || Unreadable(&client).is_possible().await {
+        check_content(&client, &report.nodes).await?;
     }
     if wrong > 0 {
         return Err(Failure::new(
@@ -132,6 +117,42 @@ pub(super) async fn run(common: &Common) -> Result<(), Failure> {
         return Err(Failure::new(FAILED, what));
     }
     Ok(())
+}
+
+/// Fails, and names the files, if there is content that no machine which answers has.
+async fn check_content(client: &Client, nodes: &[NodeVerify]) -> Result<(), Failure> {
+    let what = match client.lost().await {
+        Ok(lost) if lost.is_empty() => return Ok(()),
+        Ok(lost) => {
+            tell_names("lost", &lost);
+            format!("no node has all of these files, or of their old versions. {WAYS_OUT}")
+        }
+        Err(doubt) => match Unreadable(client).list_records().await {
+            Ok(unreadable) if unreadable.is_empty() => return Ok(()),
+            Ok(unreadable) => {
+                tell_names("unreadable", &unreadable);
+                format!(
+                    "these files, or their old versions, cannot be read ({doubt}). `gossamer backup refill TARGET` gets their content \
+                     from a backup"
+                )
+            }
+            // The leader tells only the token, and only from level 3 on.
+            Err(_) if is_bad_everywhere(nodes) => format!("some chunks are bad on every node. {WAYS_OUT}"),
+            Err(_) if client.describe().await.is_ok_and(|it| copies::has_unheard_shards(&it)) => {
+                "large files may be lost with the silent nodes; start those, or `gossamer node remove` them, and verify again"
+                    .to_owned()
+            }
+            Err(_) => return Ok(()),
+        },
+    };
+    Err(Failure::new(FAILED, format!("verify: {what}")))
+}
+
+/// Prints the name of each file once.
+pub(super) fn tell_names(state: &str, records: &[ListedVersion]) {
+    let names: BTreeSet<&str> =
+        records.iter().filter_map(|record| Some(internal::owner(&record.file.as_ref()?.name))).collect();
+    names.iter().for_each(|name| tell!("{state}: {name}"));
 }
 
 /// Whether there is a chunk that no node could repair for the others.

@@ -12,6 +12,7 @@
 //! # Layout
 //! - `view`: a client that reads the past; `snapshots`; `buckets`: what each bucket retains
 //! - `list`: deleted files and versions; `undo`: brings them back, or purges them; `lost`: records without content
+//! - `unreadable`: content that no running machine has, and its return
 //! - [`time`]: times as people type them; `gone`: errors about moments that have expired
 //!
 //! # What it does not guarantee
@@ -24,6 +25,7 @@ mod lost;
 mod snapshots;
 pub mod time;
 mod undo;
+mod unreadable;
 mod view;
 
 use gossamer_proto::level;
@@ -37,6 +39,8 @@ pub use gossamer_proto::v1::{
 pub use list::of;
 pub use snapshots::TemporarySnapshot;
 pub use undo::{Purged, Undone};
+#[doc(hidden)]
+pub use unreadable::Unreadable;
 
 use crate::progress::Silent;
 use crate::retry::RetryBudget;

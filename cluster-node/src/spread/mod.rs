@@ -106,6 +106,12 @@ impl Spread {
         *locked(&self.summary) = summary;
     }
 
+    /// Whether this node alone votes, and others cannot vote until they get chunks. If those are lost, only an upload to this node helps.
+    pub(crate) fn others_wait_for_content(&self) -> bool {
+        let waits = |report: &NodeReport| !is_arbiter(report) && missing_for_vote(report) > 0;
+        self.raft.view().borrow().voters == [self.copies.node] && self.census().reports.values().any(waits)
+    }
+
     /// Asks another node to confirm chunks, within the time that the request names.
     pub(crate) async fn ask(&self, node: u64, request: v1::SealRequest) -> Result<v1::SealAnswer, Failure> {
         let channel = self

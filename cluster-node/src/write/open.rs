@@ -29,9 +29,10 @@ pub(super) async fn open(
     }
     let known = Hash::list(&task.known).map_err(|error| answer::invalid(error.to_string()))?;
     context.leads(term)?;
-    if context.config.spread.provision.is_arbiter {
+    if context.config.spread.provision.is_arbiter && !context.config.spread.others_wait_for_content() {
         return Err(answer::unavailable(
-            "an arbiter leads, and takes no uploads; a node for data has to join or catch up",
+            "an arbiter leads, and takes no uploads; two nodes for data have to join or catch up, or it has to be started with \
+             --no-arbiter",
         ));
     }
     if let Some(condition) = task.condition.and_then(|condition| condition.kind) {

@@ -30,6 +30,10 @@ pub const SILENCE_TIMEOUT_MS: u64 = 10_000;
 /// Shown if the queue server that was asked does not hear all nodes.
 pub const INCOMPLETE: &str = "this list is incomplete";
 
+/// What to do about chunks that no machine has.
+const WAY_BACK_FOR_CONTENT: &str =
+    "`gossamer verify` names the files, and `gossamer backup refill` gets their content from a backup";
+
 /// Something to look at.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Concern {
@@ -102,11 +106,11 @@ impl<'a> ClusterState<'a> {
 
     /// Writes need voters, but no replica. With `copies N`, files need their assignees.
     fn severity_of_losing(&self, id: u64) -> Severity {
-        let has_shards = self
-            .best
-            .spread
-            .as_ref()
-            .is_some_and(|spread| spread.copies > 0 && spread.assignees.contains(&id));
+        let has_shards = match &self.best.spread {
+            Some(spread) => spread.copies > 0 && spread.assignees.contains(&id),
+            // A new leader has yet to say which nodes have any.
+            None => self.best.share.as_ref().is_some_and(|share| share.is_spread),
+        };
         if has_shards || self.best.voters.contains(&id) { Severity::Problem } else { Severity::Warning }
     }
 
@@ -131,6 +135,7 @@ pub(super) fn of_service(description: &Description, obstacles: Vec<Concern>) -> 
     let mut concerns: Vec<Concern> = description.leaders_beside.iter().map(second_cluster).collect();
     concerns.extend(obstacles);
     concerns.extend(spread::unreadable(&state));
+    concerns.extend(spread::arbiter_alone(&state));
     concerns.extend(silent(description, &state));
     concerns.extend(storage::all(&state));
     concerns.extend(spread::all(&state));
@@ -245,12 +250,9 @@ fn if_gone(id: u64, votes: bool, state: &ClusterState<'_>) -> String {
     if state.live.iter().any(|report| report.missing_chunks > 0) {
         return "; it may have the only copy of what is missing".to_owned();
     }
-    if state
-        .best
-        .spread
-        .as_ref()
-        .is_some_and(|spread| (1..=state.silent.len()).contains(&(spread.copies as usize)))
-    {
+    if state.best.spread.as_ref().is_some_and(|spread| {
+        spread.unheard_shards > 0 || (1..=state.silent.len()).contains(&(spread.copies as usize))
+    }) {
         return "; the silent nodes may have the only copies of some files".to_owned();
     }
     match votes && !state.has_spare() {

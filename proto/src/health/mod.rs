@@ -3,18 +3,22 @@
 //!
 //! # Layout
 //! - `readiness`: whether reads and writes work; `concern`: what is wrong, and what may fail next
+//! - `content`: whether some files may be unreadable
 //! - `presence`: which members are alive; [`clocks`]: how far their clocks are apart; `alert`: what machines report in words
 //!
 //! # Invariants
 //! - A cluster that is not ready is not healthy.
+//! - Nor is one in which some content has no live holder that misses nothing.
 //! - A warning changes neither.
 //!
 //! # What it does not guarantee
 //! - That a client reaches the cluster: only what its machines can observe is judged.
+//! - Damage on a disk counts only once a read, the scrub or `gossamer verify` has found it.
 
 mod alert;
 pub mod clocks;
 mod concern;
+mod content;
 mod presence;
 mod readiness;
 #[cfg(test)]
@@ -22,6 +26,7 @@ mod tests;
 
 pub use alert::reported_alerts;
 pub use concern::{Concern, INCOMPLETE, SILENCE_TIMEOUT_MS, cluster_level};
+pub use content::may_lack_content;
 pub use gossamer_world::alerts::{About, Severity};
 pub use presence::{connected_reports, heard, is_incomplete, unheard};
 pub use readiness::cannot_store;

@@ -143,3 +143,43 @@ fn spread_content() {
         Some(SpreadReport { copies: 2, can_seal: true, unheard_shards: 9, ..SpreadReport::default() });
     says(&lab, "degraded: large files may be unreadable: 9 of their 1024 shards");
 }
+
+/// No state in which content is out of reach is healthy, and each names the way back.
+#[test]
+fn content_out_of_reach() {
+    let mut lab = cluster();
+    assert!(!may_lack_content(&lab));
+    node(&mut lab, 2).missing_chunks = 3;
+    assert!(!may_lack_content(&lab), "the leader has everything");
+    (1..=3).for_each(|id| node(&mut lab, id).missing_chunks = 1);
+    says(&lab, "degraded: 3 chunks have too few copies: no node has all chunks");
+    let mut lacking = vec![lab.clone()];
+
+    lab = cluster();
+    node(&mut lab, 1).share = Some(ShareReport { is_spread: true, ..ShareReport::default() });
+    let spread =
+        SpreadReport { copies: 2, can_seal: true, assignees: vec![1, 2, 3], ..SpreadReport::default() };
+    node(&mut lab, 1).spread = Some(spread.clone());
+    node(&mut lab, 2).missing_chunks = 1;
+    assert!(!may_lack_content(&lab), "one of two copies");
+    node(&mut lab, 3).missing_chunks = 1;
+    assert!(may_lack_content(&lab) && !Health::of(&lab).is_healthy);
+    (2..=3).for_each(|id| node(&mut lab, id).missing_chunks = 0);
+    node(&mut lab, 1).spread = Some(SpreadReport { unheard_shards: 9, ..spread });
+    says(&lab, "degraded: large files may be unreadable");
+    lacking.push(lab);
+
+    lab = cluster();
+    lab.nodes.truncate(1);
+    node(&mut lab, 1).voters = vec![1];
+    node(&mut lab, 1).share =
+        Some(ShareReport { duty: crate::v1::Duty::Arbiter.into(), ..ShareReport::default() });
+    says(
+        &lab,
+        "degraded: only the arbiter votes: it stores no large files: `gossamer up` on two other machines",
+    );
+    lacking.push(lab);
+    for lab in lacking {
+        assert!(may_lack_content(&lab) && Health::of(&lab).concerns[0].next.contains("backup refill"));
+    }
+}

@@ -2,7 +2,7 @@
 //!
 //! # Invariants
 //! - A chunk is lost only if every member has just said that it lacks it. A silent member may have the last copy, and so may a listed
-//!   chunk disk that is not in use.
+//!   chunk disk that is not in use. Only a listing may skip those, to tell what cannot be read at present.
 
 use std::collections::BTreeSet;
 
@@ -21,6 +21,16 @@ use crate::steal::answer::{Answer, definite, unavailable};
 use crate::storage::catalogue::nodes::Nodes;
 use crate::storage::extents::ChunkError;
 use crate::storage::kv::backend::BackendError;
+
+/// Number of hashes in one answer, which then has 256 KiB.
+const PAGE_HASHES: usize = 8192;
+
+/// How silent members, and disks that are out of use, are treated.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Unheard {
+    MayHaveAll,
+    HaveNothing,
+}
 
 /// Why a record does not count as lost.
 #[derive(Debug, thiserror::Error)]
@@ -58,20 +68,37 @@ pub(in crate::lead) async fn list(lead: &Lead, task: v1::ListLost) -> Answer {
     if let Some(answer) = lacks(lead, level::HISTORY, "this").await {
         return answer;
     }
-    let page = page(lead, task.after.unwrap_or_default()).await;
-    page.map_or_else(Answer::from, |page| Answer::Done(outcome::Kind::HistoryPage(page)))
+    let unheard = if task.skips_unheard { Unheard::HaveNothing } else { Unheard::MayHaveAll };
+    match (page(lead, task.after.unwrap_or_default(), unheard).await, task.chunks_after) {
+        (Err(error), _) => error.into(),
+        (Ok((page, _)), None) => Answer::Done(outcome::Kind::HistoryPage(page)),
+        (Ok((page, lost)), Some(after)) => {
+            let mut rest: Vec<Hash> =
+                lost.into_iter().filter(|hash| hash.as_bytes()[..] > after[..]).collect();
+            rest.sort_unstable_by_key(|hash| *hash.as_bytes());
+            let has_more = rest.len() > PAGE_HASHES;
+            rest.truncate(PAGE_HASHES);
+            let chunks = v1::LostChunks { hashes: Hash::join(&rest), has_more, next: page.next };
+            Answer::Done(outcome::Kind::LostChunks(chunks))
+        }
+    }
 }
 
-async fn page(lead: &Lead, after: v1::HistoryCursor) -> Result<v1::HistoryPage, NotLost> {
+/// Returns the next lost records, and their lost chunks.
+async fn page(
+    lead: &Lead,
+    after: v1::HistoryCursor,
+    unheard: Unheard,
+) -> Result<(v1::HistoryPage, BTreeSet<Hash>), NotLost> {
     lead.raft.barrier(RPC).await?;
     if lead.chunks.missing_count() == 0 && !lead.catalogue.placement().is_selective() {
-        return Ok(v1::HistoryPage::default());
+        return Ok(Default::default());
     }
     let (mut damaged, next) = read(lead, move |catalogue, chunks| catalogue.damaged(chunks, &after)).await?;
     let lacking: Vec<Hash> = damaged.iter().flat_map(|record| &record.lacking).copied().collect();
-    let lost = lacking_everywhere(lead, &lacking).await?;
+    let lost = lacking_everywhere(lead, &lacking, unheard).await?;
     damaged.retain(|record| record.lacking.iter().any(|hash| lost.contains(hash)));
-    Ok(v1::HistoryPage { entries: damaged.into_iter().map(|record| record.entry).collect(), next })
+    Ok((v1::HistoryPage { entries: damaged.into_iter().map(|record| record.entry).collect(), next }, lost))
 }
 
 /// Checks that a `DropLost` may be proposed.
@@ -90,7 +117,7 @@ async fn check_once(lead: &Lead, v1::DropLost { name, version }: v1::DropLost) -
     let is_past = lead.catalogue.applied().at.is_some_and(|at| version <= at.index);
     let may_drop =
         match read(lead, move |catalogue, chunks| catalogue.lacking_of(chunks, &name, version)).await? {
-            Some(lacking) => !lacking_everywhere(lead, &lacking).await?.is_empty(),
+            Some(lacking) => !lacking_everywhere(lead, &lacking, Unheard::MayHaveAll).await?.is_empty(),
             // It cannot come back. Apply knows whether an earlier attempt has dropped it.
             None => is_past,
         };
@@ -98,7 +125,11 @@ async fn check_once(lead: &Lead, v1::DropLost { name, version }: v1::DropLost) -
 }
 
 /// Returns those of the chunks that this node lacks that all other members lack, too.
-async fn lacking_everywhere(lead: &Lead, lacking: &[Hash]) -> Result<BTreeSet<Hash>, NotLost> {
+async fn lacking_everywhere(
+    lead: &Lead,
+    lacking: &[Hash],
+    unheard: Unheard,
+) -> Result<BTreeSet<Hash>, NotLost> {
     let nodes = Nodes::of(&lead.catalogue, lead.config.world.blocking).await?;
     // Voters that are being removed are no members any more, but still have their chunks.
     let mut others: BTreeSet<u64> = nodes.members.iter().map(|member| member.id).collect();
@@ -115,20 +146,25 @@ async fn lacking_everywhere(lead: &Lead, lacking: &[Hash]) -> Result<BTreeSet<Ha
     {
         others.remove(&former.node_id);
     }
+    if unheard == Unheard::HaveNothing {
+        others.retain(|node| !silent.contains(node));
+    }
     let mut lost = BTreeSet::new();
     for asked in lacking.chunks(HAVE_HASHES) {
         let answers = join_all(others.iter().map(|node| lead.peers.lacking(*node, asked))).await;
         let mut nowhere: BTreeSet<Hash> = asked.iter().copied().collect();
         for (node, answer) in others.iter().zip(answers) {
-            nowhere = answer
-                .ok_or(NotLost::Silent(*node))?
-                .into_iter()
-                .filter(|hash| nowhere.contains(hash))
-                .collect();
+            match answer {
+                Some(lacking) => {
+                    nowhere = lacking.into_iter().filter(|hash| nowhere.contains(hash)).collect()
+                }
+                None if unheard == Unheard::HaveNothing => {}
+                None => return Err(NotLost::Silent(*node)),
+            }
         }
         lost.append(&mut nowhere);
     }
-    if !lost.is_empty() {
+    if !lost.is_empty() && unheard == Unheard::MayHaveAll {
         check_disks(&lead.report.borrow())?;
         let asked = others.iter().map(|node| lead.peers.report(*node, v1::StateRequest::default()));
         let reports = join_all(asked).await;

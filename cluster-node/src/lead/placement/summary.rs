@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use gossamer_proto::placement::{Quorum, Shard, for_uploads};
+use gossamer_proto::placement::{Quorum, SHARDS, Shard, for_uploads};
 use gossamer_proto::v1::{Placement, SpreadReport};
 use tokio::time::Instant;
 
@@ -52,7 +52,7 @@ impl Summaries {
                 .filter(|(_, bytes)| *bytes < used_bytes)
                 .map(|(node, _)| *node)
                 .collect(),
-            unheard_shards: placement.shards_without(|node| census.reports.contains_key(&node)) as u32,
+            unheard_shards: unheard_shards(&placement, census) as u32,
             rebuild_ms: self.rebuild_ms(census),
         })
     }
@@ -69,6 +69,16 @@ impl Summaries {
         });
         times.max().map_or(0, |ms| ms.try_into().unwrap_or(u64::MAX))
     }
+}
+
+/// The number of shards of which no holder answers. With `copies all`, every node but the arbiter holds all of them.
+fn unheard_shards(placement: &Placement, census: &Census) -> usize {
+    let answers = |node: u64| census.reports.contains_key(&node);
+    if placement.is_spread() {
+        return placement.shards_without(answers);
+    }
+    let mut holders = census.members.iter().copied().filter(|node| !placement.is_arbiter(*node)).peekable();
+    if holders.peek().is_none() || holders.any(answers) { 0 } else { SHARDS }
 }
 
 /// Empty unless the cluster has a machine to spare.

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use gossamer_world::alerts::one_line;
 
-use super::{About, ClusterState, Concern};
+use super::{About, ClusterState, Concern, WAY_BACK_FOR_CONTENT};
+use crate::health::content::is_arbiter;
 use crate::placement::SHARDS;
 use crate::size;
 use crate::v1::{Duty, ShareReport, SpreadReport};
@@ -20,10 +21,27 @@ pub(super) fn all(state: &ClusterState<'_>) -> Vec<Concern> {
 /// More machines are silent than there are copies to spare.
 pub(super) fn unreadable(state: &ClusterState<'_>) -> Option<Concern> {
     let shards = state.best.spread.as_ref()?.unheard_shards;
-    (shards > 0 && !state.silent.is_empty()).then(|| {
-        let next = format!("{shards} of their {SHARDS} shards are only on silent machines: start those, or `gossamer node remove` them, and then `gossamer verify` names what is lost");
+    (shards > 0).then(|| {
+        let next = format!(
+            "{shards} of their {SHARDS} shards are only on silent machines: start those. If they are gone, {WAY_BACK_FOR_CONTENT}"
+        );
         Concern::problem(About::Chunks, "large files may be unreadable", next)
     })
+}
+
+/// The cluster was founded or recovered by an arbiter, which has no large files and takes none.
+pub(super) fn arbiter_alone(state: &ClusterState<'_>) -> Option<Concern> {
+    let is_spread = state.best.share.as_ref().is_some_and(|share| share.is_spread);
+    if state.best.voters != [state.best.id] || !is_arbiter(state.best) || is_spread {
+        return None;
+    }
+    let join = match state.live.iter().filter(|report| !is_arbiter(report)).count() {
+        0 => "`gossamer up` on two other machines",
+        1 => "`gossamer up` on one more machine",
+        _ => "the others vote once they have all of them",
+    };
+    let next = format!("it stores no large files: {join}. If some are lost, {WAY_BACK_FOR_CONTENT}");
+    Some(Concern::problem(About::Chunks, "only the arbiter votes", next))
 }
 
 fn too_few(SpreadReport { copies, assignees, .. }: &SpreadReport) -> Option<Concern> {

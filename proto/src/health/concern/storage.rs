@@ -3,10 +3,11 @@
 use gossamer_world::alerts::one_line;
 
 use super::service::machine;
-use super::{About, ClusterState, Concern, age};
+use super::{About, ClusterState, Concern, WAY_BACK_FOR_CONTENT, age};
 use crate::disk::{
     DiskState, free_without_undo, is_out, is_room_coming, would_deleting_help, would_releasing_help,
 };
+use crate::health::content::is_arbiter;
 use crate::limits::RESERVE_BYTES;
 use crate::size;
 use crate::typed::for_shell;
@@ -138,6 +139,7 @@ fn chunks(state: &ClusterState<'_>) -> Option<Concern> {
     };
     let ids: Vec<u64> = missing.iter().map(|report| report.id).collect();
     let full = || missing.iter().filter(|report| is_full(report)).map(|report| report.id);
+    let is_any_complete = state.live.iter().any(|report| report.missing_chunks == 0 && !is_arbiter(report));
     let next = match (state.live.len(), ids.len()) {
         _ if full().next().is_some() => {
             format!(
@@ -146,8 +148,13 @@ fn chunks(state: &ClusterState<'_>) -> Option<Concern> {
             )
         }
         _ if let Some(advice) = beyond_share(&missing, state) => advice,
-        (1, _) if state.silent.is_empty() => "there is no other node to fetch from".to_owned(),
+        (1, _) if state.silent.is_empty() => {
+            format!("there is no other node to fetch from: {WAY_BACK_FOR_CONTENT}")
+        }
         (1, _) => "no other node is there to fetch from: start the silent ones".to_owned(),
+        _ if !is_any_complete && state.has_leader => {
+            format!("no node has all chunks. If that stays so, {WAY_BACK_FOR_CONTENT}")
+        }
         (_, 1) => format!("{} fetches from the others", state.names.nodes(&ids)),
         _ => format!("{} fetch from the others", state.names.nodes(&ids)),
     };
@@ -178,9 +185,7 @@ fn stuck(state: &ClusterState<'_>) -> Option<Concern> {
         (false, ..) => format!("no room on the disk of {}: make some there", state.names.nodes(&full)),
         _ if let Some(advice) = beyond_share(&stuck, state) => advice,
         (_, false, _) => "no node that is there has it: start the silent ones".to_owned(),
-        (_, true, true) => {
-            "no node has it: `gossamer verify` names the files, to be stored again or given up".to_owned()
-        }
+        (_, true, true) => format!("no node has it: {WAY_BACK_FOR_CONTENT}"),
         (_, true, false) => "no node has it".to_owned(),
     };
     let next =
