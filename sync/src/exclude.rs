@@ -68,6 +68,17 @@ impl Exclude {
         Ok(())
     }
 
+    /// Leaves out exactly this path within the folder, whatever characters it has.
+    pub fn add_path(&mut self, path: &str) {
+        if let Ok(pattern) = Pattern::new(&glob::Pattern::escape(path)) {
+            self.literal.entry(path.to_owned()).or_default().push(Rule {
+                pattern,
+                is_path: true,
+                folders_only: false,
+            });
+        }
+    }
+
     /// Adds rules for patterns that begin with the path of the folder itself, such as `./photos/cache`, `/srv/photos/cache` or
     /// `:trips/photos/cache`. The new rules are relative to the folder.
     pub fn of(&self, pair: &Pair) -> Exclude {

@@ -111,14 +111,15 @@ impl<O: Origin, P: CopyProgress> Fetch<'_, O, P> {
             }
         };
         let paths: Vec<PathBuf> = group.iter().map(|(pair, entry)| pair.here.join(&entry.path)).collect();
-        let world = self.world.clone();
+        let (world, modes) =
+            (self.world.clone(), Vec::from_iter(names.iter().map(|name| self.origin.mode_of(name))));
         let write = move || -> Vec<Option<u64>> {
-            let write = |(path, found): (&PathBuf, Option<(Info, Bytes)>)| {
+            let write = |((path, mode), found): ((&PathBuf, Option<u32>), Option<(Info, Bytes)>)| {
                 let (info, content) = found?;
-                let sink = FileSink::new(&world, path).ok()?.without_sync();
+                let sink = FileSink::new(&world, path).ok()?.without_sync().within_mode(mode);
                 sink.write_at_once(&info, &content).ok().map(|()| info.size)
             };
-            paths.iter().zip(found).map(write).collect()
+            paths.iter().zip(modes).zip(found).map(write).collect()
         };
         let written = self.world.blocking.run(write).await;
         for ((pair, entry), written) in group.into_iter().zip(written) {
@@ -146,7 +147,7 @@ impl<O: Origin, P: CopyProgress> Fetch<'_, O, P> {
             return Err(failed(why));
         }
         let sink = FileSink::new(&self.world, &here).map_err(|error| failed(error.to_string()))?;
-        let mut sink = sink.without_sync();
+        let mut sink = sink.without_sync().within_mode(self.origin.mode_of(&name));
         let got = self.origin.get(&name, &mut sink, &self.progress.of_one()).await.map_err(this)?;
         self.tally.resumed_bytes.add(got.resumed_bytes);
         self.done(&here, got.info.size);

@@ -88,6 +88,21 @@ pub(crate) enum BackupAction {
     #[command(after_help = "Examples:\n  gossamer backup get /mnt/usb trips/ out --key-file K\n  \
         gossamer backup get usb trips/a.jpg . --at 2d")]
     Get(BackupGet),
+    /// Store a folder or file of a backup in the running cluster, with modes, owners and links
+    #[command(after_help = "Examples:\n  gossamer backup put usb trips/2026/\n  \
+        gossamer backup put /mnt/usb work/site/ work/site-then/ --at 2d --key-file K\n\n\
+        Without --replace, only missing files are stored. For the exact state of the backup, name a new folder,\n\
+        or add --replace --delete. Before anything is replaced or deleted, a snapshot is taken for three days.")]
+    Put(BackupPut),
+    /// Give the running cluster the content that none of its machines has any more
+    #[command(after_help = "Example:\n  gossamer backup refill usb\n\n\
+        No file, version or snapshot changes. Exit code 1 with a list of files: the target lacks their content.")]
+    Refill {
+        /// A job of this machine, a folder, or the URL of an S3 target
+        target: String,
+        #[command(flatten)]
+        access: BackupAccess,
+    },
     /// Rebuild the cluster in an empty data folder
     #[command(after_help = "Example:\n  gossamer backup restore /mnt/usb --key-file K\n  gossamer up\n\n\
         Exit code 1 with a list of files: the backup is damaged, and all the rest was restored.\n\
@@ -202,6 +217,33 @@ pub(crate) struct BackupGet {
     pub(crate) access: BackupAccess,
     #[command(flatten)]
     pub(crate) choice: Choice,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct BackupPut {
+    /// A job of this machine, a folder, or the URL of an S3 target
+    pub(crate) target: String,
+    /// A bucket, folder or file in the backup
+    pub(crate) name: String,
+    /// Its name in the cluster; default: the same
+    pub(crate) to: Option<String>,
+    /// A backup from `backup ls`, or the last one up to this time; default: the newest
+    #[arg(long, value_name = "WHEN")]
+    pub(crate) at: Option<String>,
+    /// Also replace files that have changed since the backup
+    #[arg(long)]
+    pub(crate) replace: bool,
+    /// Also delete files that were added since the backup
+    #[arg(long, requires = "replace")]
+    pub(crate) delete: bool,
+    /// Do not ask before deleting
+    #[arg(short, long)]
+    pub(crate) yes: bool,
+    /// Only show what would be done
+    #[arg(short = 'n', long)]
+    pub(crate) dry_run: bool,
+    #[command(flatten)]
+    pub(crate) access: BackupAccess,
 }
 
 #[derive(Args, Debug)]

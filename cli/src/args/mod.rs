@@ -33,7 +33,9 @@ use gossamer_proto::address;
 
 use crate::epilogue::Epilogue;
 
-pub(crate) use backup::{BackupAccess, BackupAction, BackupAdd, BackupGet, BackupRestore, BackupSet};
+pub(crate) use backup::{
+    BackupAccess, BackupAction, BackupAdd, BackupGet, BackupPut, BackupRestore, BackupSet,
+};
 pub(crate) use cluster::{
     Bench, Config, ConfigAction, Discover, Doctor, Grants, Key, KeyAction, Login, Nodes, Ping, Recover,
     Status, Token, TokenAction,

@@ -20,6 +20,9 @@ use super::part::{PartFile, lock, name_prefix};
 use super::{Held, Sink};
 use crate::Info;
 
+/// Leaves the mode of a new file to the umask.
+const ANY_MODE: u32 = 0o666;
+
 /// Writes `PATH` by way of `.NAME.<hash of NAME>.part` in the same folder. Zeros become holes if the file system supports them. It is no
 /// error if the file system does not keep the modification time or the executable bit.
 ///
@@ -32,6 +35,8 @@ pub struct FileSink {
     world: World,
     path: PathBuf,
     sync: bool,
+    /// The bits for reading and writing that the file may have.
+    mode: u32,
     part: Option<Arc<PartFile>>,
     /// Bytes written since write-back was last started.
     dirty: u64,
@@ -48,13 +53,27 @@ impl FileSink {
             let why = "it exists and is not a regular file; use another name, or `-` and redirect";
             return Err(io::Error::new(io::ErrorKind::InvalidInput, why));
         }
-        Ok(FileSink { world: world.clone(), path: path.to_owned(), sync: true, part: None, dirty: 0 })
+        Ok(FileSink {
+            world: world.clone(),
+            path: path.to_owned(),
+            sync: true,
+            mode: ANY_MODE,
+            part: None,
+            dirty: 0,
+        })
     }
 
     /// Leaves it to the caller to make small files durable: for many files, one sync of all is much quicker. After a power failure before
     /// that sync, a file may be too short or missing. Has an effect only on Linux, see [`sync_disk`](super::sync_disk).
     pub fn without_sync(mut self) -> Self {
         self.sync = cfg!(not(target_os = "linux"));
+        self
+    }
+
+    /// For backups. Gives group and others no more than `mode` does, also while the file is written.
+    #[doc(hidden)]
+    pub fn within_mode(mut self, mode: Option<u32>) -> Self {
+        self.mode = mode.map_or(ANY_MODE, |mode| mode & ANY_MODE | 0o600);
         self
     }
 
@@ -95,7 +114,7 @@ impl FileSink {
     /// Writes a small file. Blocks.
     pub fn write_at_once(mut self, info: &Info, content: &[u8]) -> io::Result<()> {
         let before = self.part.take();
-        let written = write_at_once(&self.world, &self.path, before, info, content, self.sync);
+        let written = write_at_once(&self.world, (&self.path, self.mode), before, info, content, self.sync);
         written.map_err(|error| self.explain(error))
     }
 
@@ -141,7 +160,7 @@ fn remove_probe_folder(folder: &Path) -> io::Result<()> {
 /// temporary file from an earlier attempt exists, the file has no name until it is complete.
 fn write_at_once(
     world: &World,
-    target: &Path,
+    (target, mode): (&Path, u32),
     before: Option<Arc<PartFile>>,
     info: &Info,
     content: &[u8],
@@ -150,10 +169,10 @@ fn write_at_once(
     let is_new = before.is_none()
         && [target, &FileSink::part_of(target)].iter().all(|path| fs::symlink_metadata(path).is_err());
     // Not all file systems support files without a name. Any other error will occur again below.
-    if is_new && write_nameless(target, info, content, sync).is_ok() {
+    if is_new && write_nameless(target, mode, info, content, sync).is_ok() {
         return Ok(());
     }
-    let mut part = PartFile::open_after(world, target, before)?;
+    let mut part = PartFile::open_after(world, target, mode, before)?;
     part.expect(info.size)?;
     part.write(content, 0)?;
     part.finish(target, info, sync)
@@ -161,12 +180,12 @@ fn write_at_once(
 
 /// Writes a file without a name, which vanishes with this process, and then links it under a name that must be free.
 #[cfg(target_os = "linux")]
-fn write_nameless(target: &Path, info: &Info, content: &[u8], sync: bool) -> io::Result<()> {
+fn write_nameless(target: &Path, mode: u32, info: &Info, content: &[u8], sync: bool) -> io::Result<()> {
     use rustix::fs::{AtFlags, CWD, Mode, OFlags};
     let folder =
         target.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or_else(|| Path::new("."));
     let flags = OFlags::TMPFILE | OFlags::WRONLY | OFlags::CLOEXEC;
-    let file = fs::File::from(rustix::fs::open(folder, flags, Mode::from_raw_mode(0o666))?);
+    let file = fs::File::from(rustix::fs::open(folder, flags, Mode::from_raw_mode(mode))?);
     let mut end = 0;
     for run in holes::runs(content, 0) {
         if let Run::Data(range) = run {
@@ -191,7 +210,7 @@ fn write_nameless(target: &Path, info: &Info, content: &[u8], sync: bool) -> io:
 }
 
 #[cfg(not(target_os = "linux"))]
-fn write_nameless(_: &Path, _: &Info, _: &[u8], _: bool) -> io::Result<()> {
+fn write_nameless(_: &Path, _: u32, _: &Info, _: &[u8], _: bool) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
@@ -203,8 +222,9 @@ impl Sink for FileSink {
     fn begin(&mut self, size: u64) -> BoxFuture<'_, io::Result<()>> {
         Box::pin(async move {
             let (world, path, before) = (self.world.clone(), self.path.clone(), self.part.take());
+            let mode = self.mode;
             let begin = move || {
-                let mut part = PartFile::open_after(&world, &path, before)?;
+                let mut part = PartFile::open_after(&world, &path, mode, before)?;
                 part.expect(size)?;
                 Ok(Arc::new(part))
             };
@@ -248,9 +268,9 @@ impl Sink for FileSink {
     fn whole<'a>(&'a mut self, info: &'a Info, content: Bytes) -> BoxFuture<'a, io::Result<()>> {
         let (world, path, before, sync) =
             (self.world.clone(), self.path.clone(), self.part.take(), self.sync);
-        let info = info.clone();
+        let (info, mode) = (info.clone(), self.mode);
         Box::pin(async move {
-            let write = move || write_at_once(&world, &path, before, &info, &content, sync);
+            let write = move || write_at_once(&world, (&path, mode), before, &info, &content, sync);
             self.world.blocking.run(write).await.map_err(|error| self.explain(error))
         })
     }

@@ -30,6 +30,8 @@ pub(super) struct PartFile {
     file: Arc<dyn File>,
     /// Bytes that an earlier attempt left in it, right or wrong.
     before: u64,
+    /// The bits for reading and writing that the finished file may have.
+    allowed: u32,
     /// The file may have its full length before its content.
     has_length: bool,
     /// The next sink for the same path will find this file.
@@ -65,10 +67,10 @@ pub(super) fn name_prefix(name: &OsStr) -> String {
 impl PartFile {
     /// Opens the temporary file that an earlier attempt left, or makes a new one. If another process is writing it, makes one with
     /// another name.
-    fn open(world: &World, target: &Path) -> io::Result<PartFile> {
+    fn open(world: &World, target: &Path, allowed: u32) -> io::Result<PartFile> {
         let path = FileSink::part_of(target);
         // Content that will replace a private file must not be readable by others meanwhile.
-        let mode = if target.exists() { 0o600 } else { 0o666 };
+        let mode = if target.exists() { 0o600 } else { allowed };
         for _ in 0..MAX_OPEN_ATTEMPTS {
             let Some(locked) = lock(&path, mode)? else { break };
             let file = match world.files.open(&path, Mode::Write) {
@@ -77,12 +79,12 @@ impl PartFile {
             };
             // The process that had the lock before may have renamed or removed the file.
             if is_same(&locked, &path)? {
-                let mut part = PartFile::of(world, path, locked, file);
+                let mut part = PartFile::of(world, path, locked, file, allowed);
                 (part.before, part.is_known) = (part.file.len()?, true);
                 return Ok(part);
             }
         }
-        PartFile::private(world, target)
+        PartFile::private(world, target, allowed)
     }
 
     /// Makes a new temporary file after `before`, which held another version. A write to the old one may still be running on another
@@ -90,27 +92,28 @@ impl PartFile {
     pub(super) fn open_after(
         world: &World,
         target: &Path,
+        allowed: u32,
         before: Option<Arc<PartFile>>,
     ) -> io::Result<PartFile> {
-        let Some(before) = before else { return PartFile::open(world, target) };
+        let Some(before) = before else { return PartFile::open(world, target, allowed) };
         before.stays.store(true, Ordering::Relaxed);
         world.files.remove(&before.path)?;
-        PartFile::private(world, target)
+        PartFile::private(world, target, allowed)
     }
 
     /// Makes a temporary file with a random name.
-    fn private(world: &World, target: &Path) -> io::Result<PartFile> {
+    fn private(world: &World, target: &Path, allowed: u32) -> io::Result<PartFile> {
         let name = name_prefix(target.file_name().unwrap_or_default());
         let path = target.with_file_name(format!(".{name}.{:016x}.part", world.random.number()));
-        let mode = if target.exists() { 0o600 } else { 0o666 };
+        let mode = if target.exists() { 0o600 } else { allowed };
         let locked = OpenOptions::new().write(true).read(true).create_new(true).mode(mode).open(&path)?;
         let file = world.files.open(&path, Mode::Write)?;
-        Ok(PartFile::of(world, path, locked, file))
+        Ok(PartFile::of(world, path, locked, file, allowed))
     }
 
-    fn of(world: &World, path: PathBuf, locked: fs::File, file: Arc<dyn File>) -> PartFile {
+    fn of(world: &World, path: PathBuf, locked: fs::File, file: Arc<dyn File>, allowed: u32) -> PartFile {
         let (world, stays) = (world.clone(), AtomicBool::new(false));
-        PartFile { world, path, locked, file, before: 0, has_length: false, is_known: false, stays }
+        PartFile { world, path, locked, file, before: 0, allowed, has_length: false, is_known: false, stays }
     }
 
     /// Prepares the file for `size` bytes.
@@ -177,7 +180,8 @@ impl PartFile {
         }
         // A file that replaces another one is as private as that one was.
         let own = self.locked.metadata()?.permissions().mode() & 0o777;
-        let mode = fs::metadata(target).map_or(own, |there| there.permissions().mode() & 0o777);
+        let mode =
+            fs::metadata(target).map_or(own, |there| there.permissions().mode()) & (self.allowed | 0o111);
         let may_read = (mode & 0o444) >> 2;
         let mode = if info.is_executable() { mode | may_read } else { mode & !0o111 };
         if mode != own {

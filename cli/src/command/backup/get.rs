@@ -1,33 +1,26 @@
-//! `gossamer backup get`: writes a file or folder of a backup as `get -r` does.
+//! `gossamer backup get`: writes a file or folder of a backup as `get -r` does, and gives it its modes and symbolic links.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use gossamer_backup::format::Manifest;
-use gossamer_backup::{Error, Reader};
 use gossamer_client::Info;
-use gossamer_cluster_node::storage::catalogue::backup::SavedRecord;
-use gossamer_proto::name::internal;
 use gossamer_proto::v1::FileRecord;
-use gossamer_sync::{Entry, Failures, Pair, Plan, survey, there};
+use gossamer_sync::{Entry, Failures, Options, Pair, Plan, survey, there};
+use gossamer_world::World;
 
+use super::journal;
+use super::local::{FileType, LocalTree, Others};
+use super::names::tell_names;
 use super::opened::Opened;
 use super::origin::Files;
-use crate::args::{BackupGet, Common, time};
+use super::selection::{Scope, Selection};
+use crate::args::{BackupGet, Common};
 use crate::command::rescue::is_within;
-use crate::copier::Copier;
-use crate::failure::{FAILED, Failure, NOT_FOUND, USAGE};
+use crate::copier::{self, Copier};
+use crate::failure::{Failure, USAGE};
 use crate::here;
-use crate::show::tell;
-
-/// The current records that a typed name stands for.
-#[derive(Default)]
-struct Selection {
-    records: BTreeMap<String, FileRecord>,
-    /// Some of them may be missing.
-    is_incomplete: bool,
-}
+use crate::show::{size, tell};
 
 pub(super) async fn run(common: &Common, get: BackupGet) -> Result<(), Failure> {
     here::check(&get.out)?;
@@ -38,73 +31,83 @@ pub(super) async fn run(common: &Common, get: BackupGet) -> Result<(), Failure> 
         ));
     }
     let (copier, mut failures) = (Copier::new(common, &get.choice)?, Failures::default());
-    let (opened, repository) = Opened::typed(common, &get.target, &get.access).await?;
-    let (manifest, repository) = opened.choose(repository, get.at.as_deref()).await?;
-    if !common.quiet {
-        tell!("gossamer: from the backup of {}", time::shown(manifest.unix_ms));
-    }
-    let name = get.name.trim_start_matches('/').to_owned();
-    let folder = if name.is_empty() || name.ends_with('/') { name.clone() } else { format!("{name}/") };
-    let scope = (name.clone(), folder.clone());
-    let read = move || {
-        let reader = Reader::open(repository)?;
-        Ok((select(&reader, &manifest, &scope.0, &scope.1)?, reader, manifest))
-    };
-    let (Selection { mut records, is_incomplete }, reader, manifest) =
-        opened.blocking("listing", read).await?;
-    let file = records.get(&name).filter(|_| name != folder).cloned();
-    if is_incomplete && file.is_none() {
-        failures.add(
-            Failure::new(FAILED, format!("{}, so files may be missing", Error::RowsLost)).named(None, None),
-        );
-    } else if records.is_empty() {
-        return Err(Failure::new(NOT_FOUND, format!("the backup {} has no {}", manifest.id(), get.name)));
-    }
-    let (pair, plan) = if let Some(record) = file {
-        let (pair, path) = place_of_file(&name, &get.out)?;
-        let files =
-            Vec::from_iter(Info::of_record(&name, &record).map(|info| Entry::there(path.clone(), &info)));
-        records = [(path, record)].into();
-        (pair, Plan { files, ..Plan::default() })
-    } else {
-        let pair = Pair { here: get.out, there: folder };
-        let (mut entries, exclude) = (Vec::new(), copier.options.exclude.of(&pair));
-        for info in records.iter().filter_map(|(name, record)| Info::of_record(name, record)) {
-            match &info.name[pair.there.len()..] {
-                path if is_within(path) => there::add(&mut entries, path, &info, &exclude),
-                _ => failures
-                    .add(gossamer_sync::Error::because(&info.name, "this name leads out of the folder")),
-            }
+    let target = Opened::typed(common, &get.target, &get.access).await?;
+    let selection = Selection::read(common, target, get.at.as_deref(), &get.name).await?;
+    selection.gap().into_iter().for_each(|gap| failures.add(gap));
+    let Selection { reader, manifest, scope, mut records, .. } = selection;
+    let (pair, entries) = match &scope {
+        Scope::File(name) => {
+            let (pair, path) = place_of_file(name, &get.out)?;
+            let record = records.remove(name);
+            records.retain(|other, record| journal::database_of(other).is_some() && record.size > 0);
+            let journals: Vec<String> = records.into_keys().collect();
+            tell_names(common, "if it is a database, its last changes are in a further file", &journals);
+            records = record.map(|record| (path, record)).into_iter().collect();
+            let entry = |(path, record): (&String, &FileRecord)| {
+                Some(Entry::there(path.clone(), &Info::of_record(name, record)?))
+            };
+            (pair, records.iter().filter_map(entry).collect())
         }
-        let mut plan = survey::listed_to_here(None, &pair, entries, &copier.options, &mut failures).await?;
-        // Neighbours in a pack are fetched and decrypted together.
-        plan.files.sort_by_cached_key(|entry| {
-            records.get(&format!("{}{}", pair.there, entry.path)).map(|it| reader.position(it))
-        });
-        (pair, plan)
+        Scope::Folder(folder) => {
+            let pair = Pair { here: get.out, there: folder.clone() };
+            let entries = list_entries(&records, &pair, &copier.options, &mut failures);
+            (pair, entries)
+        }
     };
-    let files = Files { reader: Arc::new(reader), records };
+    let (tree, entries) = LocalTree::sort_out(&pair, entries, &records, &mut failures);
+    let (files, tree) = (Files { reader, records }, Arc::new(tree));
+    let Others { added, links } = tree.find_others(|path| files.has(&format!("{}{path}", pair.there)));
+    let mut plan = match scope {
+        Scope::File(_) => Plan { files: entries, ..Plan::default() },
+        Scope::Folder(_) => {
+            // The comparison would follow every link.
+            let mut options = copier.options.clone();
+            links.iter().chain(&added).for_each(|path| options.exclude.add_path(path.trim_end_matches('/')));
+            survey::listed_to_here(None, &pair, entries, &options, &mut failures).await?
+        }
+    };
+    // Neighbours in a pack are fetched and decrypted together.
+    plan.files.sort_by_cached_key(|entry| {
+        files.records.get(&format!("{}{}", pair.there, entry.path)).map(|it| files.reader.position(it))
+    });
+    if get.choice.dry_run {
+        let mut links = tree.paths_of(FileType::Link).map(|path| pair.here.join(path));
+        links.try_for_each(|link| copier::say(common, "link", &link.display().to_string()))?;
+    } else {
+        let tree = tree.clone();
+        World::real().blocking.run(move || tree.make_folders()).await;
+    }
     let tally = Box::pin(copier.fetch(&files, &[(pair, plan)], &mut failures)).await?;
+    if !get.choice.dry_run && !failures.is_final() {
+        let (tree, reader) = (tree.clone(), files.reader.clone());
+        failures.append(World::real().blocking.run(move || tree.finish(&reader)).await);
+    }
     files.reader.damage(&manifest).iter().for_each(|damage| tell!("gossamer: {damage}"));
+    let special: Vec<String> = tree.paths_of(FileType::Special).map(str::to_owned).collect();
+    tell_names(common, "pipes and sockets are left out", &special);
+    let heading = format!(
+        "{} not in the backup, and kept. A newer journal damages an older database; for the exact state, fetch into an empty folder",
+        size::count(added.len() as u64)
+    );
+    tell_names(common, &heading, &added);
     copier.end("fetched", &tally, None, &failures)
 }
 
-fn select(reader: &Reader, manifest: &Manifest, name: &str, folder: &str) -> Result<Selection, Error> {
-    let mut selection = Selection::default();
-    for row in reader.rows(manifest) {
-        if let Err(Error::RowsLost) = row {
-            selection.is_incomplete = true;
-        } else if let Some(saved) =
-            SavedRecord::of(row?)?.filter(|saved| saved.is_current && !internal::is_internal(&saved.name))
-        {
-            if saved.name == name || saved.name.starts_with(folder) {
-                selection.records.insert(saved.name, saved.record);
-            } else if saved.name.as_str() > folder {
-                break;
-            }
+/// Returns what is to be fetched of a folder, in the order of paths.
+fn list_entries(
+    records: &BTreeMap<String, FileRecord>,
+    pair: &Pair,
+    options: &Options,
+    failures: &mut Failures,
+) -> Vec<Entry> {
+    let (mut entries, exclude) = (Vec::new(), options.exclude.of(pair));
+    for info in records.iter().filter_map(|(name, record)| Info::of_record(name, record)) {
+        match &info.name[pair.there.len()..] {
+            path if is_within(path) => there::add(&mut entries, path, &info, &exclude),
+            _ => failures.add(gossamer_sync::Error::because(&info.name, "this name leads out of the folder")),
         }
     }
-    Ok(selection)
+    entries
 }
 
 /// Returns the folder into which a single file is written, and its name there.

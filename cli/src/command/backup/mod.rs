@@ -3,18 +3,26 @@
 //! - With the cluster: [`add`], and [`jobs`] for `run`, `ls`, `rm` and `resume`
 //! - On the job's machine: [`set`], [`key`] and [`prune`]; [`policy`] shows what a job does
 //! - Without it: [`inspect`] for `ls TARGET` and `check`, [`get`] with its [`origin`], and [`restore`]
+//! - From a target into the cluster: [`put`] and [`refill`]
+//! - For `get` and `put`: the [`selection`] of files, their [`local`] modes and links, each [`journal`], and lists of [`names`]
 //! - [`opened`]: finds the job or target that was typed
 
 mod add;
 mod get;
 mod inspect;
 mod jobs;
+mod journal;
 mod key;
+mod local;
+mod names;
 mod opened;
 mod origin;
 mod policy;
 mod prune;
+mod put;
+mod refill;
 mod restore;
+mod selection;
 mod set;
 
 pub(super) use jobs::JobRow;
@@ -39,6 +47,8 @@ pub(super) async fn run(common: &Common, action: BackupAction) -> Result<(), Fai
         BackupAction::Check { target, access } => Box::pin(inspect::check(common, &target, &access)).await,
         BackupAction::Rm { name } => Box::pin(jobs::remove(common, &name)).await,
         BackupAction::Get(get) => Box::pin(get::run(common, get)).await,
+        BackupAction::Put(put) => Box::pin(put::run(common, put)).await,
+        BackupAction::Refill { target, access } => Box::pin(refill::run(common, &target, &access)).await,
         BackupAction::Restore(restore) => Box::pin(restore::run(common, restore)).await,
         BackupAction::Resume => Box::pin(jobs::resume(common)).await,
     }

@@ -27,6 +27,12 @@ pub(super) struct Files {
 }
 
 impl Files {
+    /// Whether there is a file of this name, or anything in a folder of this name.
+    pub(super) fn has(&self, name: &str) -> bool {
+        let next = self.records.range(name.to_owned()..).next();
+        next.is_some_and(|(next, _)| next == name || (name.ends_with('/') && next.starts_with(name)))
+    }
+
     fn find(&self, name: &str) -> Option<(Info, FileRecord)> {
         let record = self.records.get(name)?;
         Some((Info::of_record(name, record)?, record.clone()))
@@ -47,6 +53,10 @@ impl Files {
 }
 
 impl Origin for Files {
+    fn mode_of(&self, name: &str) -> Option<u32> {
+        super::local::mode_of(self.records.get(name)?)
+    }
+
     async fn get_together(
         &self,
         names: &[String],

@@ -1,7 +1,9 @@
 //! Backups as docs/backup.md describes them, up to the loss of all machines.
 
+mod folder_back;
 mod health;
 mod jobs;
+mod lost;
 mod released;
 mod spread;
 
@@ -166,7 +168,7 @@ fn folder() {
     fs::write(pack, damaged).unwrap();
     for (action, args) in [
         ("check", &[][..]),
-        ("get", &["trips", &out][..]),
+        ("get", &["trips", &format!("{out}/again")][..]),
         ("restore", &["--dir", &data, "--reserve", "64"][..]),
     ] {
         let said = backup(action, args).exit(1).output();

@@ -1,0 +1,243 @@
+//! The modes and symbolic links that a mount has stored, on a local disk.
+//!
+//! # Invariants
+//! - Nothing is written, and no mode is changed, through a symbolic link below the top folder. Links are made last.
+//! - A private folder is private before anything is written into it.
+//! - No program gets the set-user-ID or set-group-ID bit, because it does not get its owner.
+//!
+//! # What it does not guarantee
+//! - Another program that changes the folder meanwhile can put a link in the way.
+
+use std::collections::BTreeMap;
+use std::ffi::OsStr;
+use std::fs::{self, Permissions};
+use std::io;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::{PermissionsExt, symlink};
+use std::path::{Path, PathBuf};
+
+use gossamer_backup::Reader;
+use gossamer_client::{Attributes, FileSink, sync_disk};
+use gossamer_proto::hash::Hash;
+use gossamer_proto::mount::TYPE_BITS;
+use gossamer_proto::v1::FileRecord;
+use gossamer_sync::{Entry, Error, Failures, Pair};
+
+const LINK_TYPE: u32 = 0o120_000;
+const PIPE_TYPE: u32 = 0o010_000;
+const SOCKET_TYPE: u32 = 0o140_000;
+/// The bits that a file gets back.
+const FILE_BITS: u32 = 0o777;
+/// Those of a folder, with the sticky and the set-group-ID bit.
+const FOLDER_BITS: u32 = 0o3777;
+/// What the owner needs to fill a folder.
+const OWNER_BITS: u32 = 0o700;
+/// Number of links whose targets are read together.
+const BATCH_LINKS: usize = 256;
+
+/// What a name is in a mount.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum FileType {
+    Regular,
+    Folder,
+    Link,
+    /// A pipe or a socket.
+    Special,
+}
+
+/// One file or folder.
+struct Node {
+    /// As in [`Entry`].
+    path: String,
+    kind: FileType,
+    /// `None` if no mount has set one.
+    mode: Option<u32>,
+    content: Option<Hash>,
+}
+
+/// A local folder, and what it is to get. All methods block.
+pub(super) struct LocalTree {
+    top: PathBuf,
+    /// In the order of paths.
+    nodes: Vec<Node>,
+}
+
+/// Paths in the folders of a [`LocalTree`].
+#[derive(Default)]
+pub(super) struct Others {
+    /// The backup does not have them. A folder stands for all that is in it.
+    pub(super) added: Vec<String>,
+    /// Symbolic links, which may lead anywhere.
+    pub(super) links: Vec<String>,
+}
+
+/// The mode that a mount has given a record.
+pub(super) fn mode_of(record: &FileRecord) -> Option<u32> {
+    record.posix.map(|posix| posix.mode).filter(|mode| *mode != 0)
+}
+
+impl LocalTree {
+    /// Also returns the entries that are copied as usual: the regular files and the folders, except for those behind a local link.
+    pub(super) fn sort_out(
+        pair: &Pair,
+        entries: Vec<Entry>,
+        records: &BTreeMap<String, FileRecord>,
+        failures: &mut Failures,
+    ) -> (LocalTree, Vec<Entry>) {
+        // A folder that is in use, such as the home folder, keeps its mode.
+        let is_top_in_use = fs::read_dir(&pair.here).is_ok_and(|mut names| names.next().is_some());
+        let (mut nodes, mut usual, mut blocked) = (Vec::new(), Vec::new(), None::<String>);
+        for entry in entries {
+            if blocked.as_ref().is_some_and(|folder| entry.path.starts_with(folder)) {
+                continue;
+            }
+            if let Some(link) =
+                entry.path.strip_suffix('/').map(|it| pair.here.join(it)).filter(|it| it.is_symlink())
+            {
+                failures
+                    .add(failed(&link, "it is a symbolic link, and a folder in the backup; move it away"));
+                blocked = Some(entry.path);
+                continue;
+            }
+            let record = records.get(&format!("{}{}", pair.there, entry.path));
+            let mode = record.and_then(mode_of).filter(|_| !(entry.path.is_empty() && is_top_in_use));
+            let kind = match mode.unwrap_or(0) & TYPE_BITS {
+                _ if entry.is_folder() => FileType::Folder,
+                LINK_TYPE => FileType::Link,
+                PIPE_TYPE | SOCKET_TYPE => FileType::Special,
+                _ => FileType::Regular,
+            };
+            let content = record.and_then(|record| Hash::try_from(&record.blake3[..]).ok());
+            nodes.push(Node { path: entry.path.clone(), kind, mode, content });
+            if matches!(kind, FileType::Regular | FileType::Folder) {
+                usual.push(entry);
+            }
+        }
+        (LocalTree { top: pair.here.clone(), nodes }, usual)
+    }
+
+    pub(super) fn paths_of(&self, kind: FileType) -> impl Iterator<Item = &str> {
+        self.nodes_of(kind).map(|node| node.path.as_str())
+    }
+
+    /// Creates the folders that have a mode, and lets their owner write. What fails here fails again in the copy, which reports it.
+    pub(super) fn make_folders(&self) {
+        for node in self.nodes_of(FileType::Folder) {
+            let (path, Some(mode)) = (self.top.join(&node.path), node.mode) else { continue };
+            if fs::create_dir_all(&path).is_ok() {
+                let _ = fs::set_permissions(&path, Permissions::from_mode(mode & FOLDER_BITS | OWNER_BITS));
+            }
+        }
+    }
+
+    /// Makes the links, and sets all modes.
+    pub(super) fn finish(&self, reader: &Reader) -> Failures {
+        let mut failures = Failures::default();
+        if self.nodes.iter().all(|node| node.mode.is_none()) {
+            return failures;
+        }
+        // Folders come after what is in them.
+        let folders = self.nodes_of(FileType::Folder).rev();
+        self.make_links(reader, &mut failures);
+        let top = fs::File::open(&self.top);
+        for node in self.nodes_of(FileType::Regular).chain(folders) {
+            if let Err(error) = self.set_mode(node) {
+                failures.add(failed(&self.top.join(&node.path), format!("its mode was not set: {error}")));
+            }
+        }
+        if let Ok(Err(error)) = top.map(|top| sync_disk(&top, &self.top)) {
+            failures.add(failed(&self.top, error));
+        }
+        failures
+    }
+
+    /// Looks at what its folders have already.
+    pub(super) fn find_others(&self, is_saved: impl Fn(&str) -> bool) -> Others {
+        let mut others = Others::default();
+        for folder in self.paths_of(FileType::Folder) {
+            for child in fs::read_dir(self.top.join(folder)).into_iter().flatten().flatten() {
+                let path = format!("{folder}{}", child.file_name().to_string_lossy());
+                let kind = child.file_type().ok();
+                if kind.is_some_and(|kind| kind.is_symlink()) {
+                    others.links.push(path.clone());
+                }
+                let path = if kind.is_some_and(|kind| kind.is_dir()) { path + "/" } else { path };
+                if !is_saved(&path) && !FileSink::is_part(&child.file_name()) {
+                    others.added.push(path);
+                }
+            }
+        }
+        others.added.sort();
+        others
+    }
+
+    fn nodes_of(&self, kind: FileType) -> impl DoubleEndedIterator<Item = &Node> {
+        self.nodes.iter().filter(move |node| node.kind == kind)
+    }
+
+    fn make_links(&self, reader: &Reader, failures: &mut Failures) {
+        let links: Vec<_> =
+            self.nodes_of(FileType::Link).filter_map(|node| Some((node, node.content?))).collect();
+        for batch in links.chunks(BATCH_LINKS) {
+            // The target of a link is its content, which is one chunk.
+            let targets = match reader.chunks(&batch.iter().map(|(_, hash)| *hash).collect::<Vec<_>>()) {
+                Ok(targets) => targets,
+                Err(error) => return failures.add(failed(&self.top, format!("links are missing: {error}"))),
+            };
+            for ((node, _), target) in batch.iter().zip(targets) {
+                let path = self.top.join(&node.path);
+                let target =
+                    target.ok_or_else(|| io::Error::other("its target is damaged or missing in the backup"));
+                if let Err(error) =
+                    target.and_then(|target| make_link(&path, Path::new(OsStr::from_bytes(&target))))
+                {
+                    failures.add(failed(&path, format!("the symbolic link was not made: {error}")));
+                }
+            }
+        }
+    }
+
+    fn set_mode(&self, node: &Node) -> io::Result<()> {
+        let (path, Some(mode)) = (self.top.join(node.path.trim_end_matches('/')), node.mode) else {
+            return Ok(());
+        };
+        let mode = mode & if node.kind == FileType::Folder { FOLDER_BITS } else { FILE_BITS };
+        let is_it = |there: &fs::Metadata| {
+            if node.kind == FileType::Folder { there.is_dir() } else { there.is_file() }
+        };
+        // What was not fetched has been reported.
+        let Some(there) = fs::symlink_metadata(&path).ok().filter(is_it) else { return Ok(()) };
+        if there.permissions().mode() & !TYPE_BITS == mode {
+            return Ok(());
+        }
+        match fs::set_permissions(&path, Permissions::from_mode(mode)) {
+            // A disk without modes, such as exFAT, gives either error.
+            Err(error)
+                if matches!(error.kind(), io::ErrorKind::Unsupported | io::ErrorKind::PermissionDenied) =>
+            {
+                Ok(())
+            }
+            set => set,
+        }
+    }
+}
+
+/// Puts a link in place of whatever file has this path, in one step. Its folder keeps its time.
+fn make_link(path: &Path, target: &Path) -> io::Result<()> {
+    if fs::read_link(path).is_ok_and(|there| there == target) {
+        return Ok(());
+    }
+    if path.file_name().is_some_and(FileSink::is_part) {
+        return Err(io::Error::other("a later download would write through a link of this name"));
+    }
+    let folder = fs::File::open(path.parent().unwrap_or(path))?;
+    let (modified, unfinished) = (Attributes::of(&folder.metadata()?).modified, FileSink::part_of(path));
+    let _ = fs::remove_file(&unfinished);
+    symlink(target, &unfinished)?;
+    fs::rename(&unfinished, path).inspect_err(|_| drop(fs::remove_file(&unfinished)))?;
+    modified.give(&folder)
+}
+
+fn failed(path: &Path, why: impl std::fmt::Display) -> Error {
+    Error::because(path.display(), why).with(None, Some(path))
+}

@@ -1,0 +1,51 @@
+//! A file of a backup as it returns to a cluster: with mode, owner, times, extended attributes and S3 metadata, but never public.
+
+use bytes::Bytes;
+use gossamer_client::{Attributes, Info};
+use gossamer_proto::v1::{self, FileRecord};
+use gossamer_proto::{name, object};
+use prost::Message;
+
+/// Returns the attributes with which a record keeps its time.
+pub(super) fn attributes_of(record: &FileRecord) -> Option<Attributes> {
+    let info = Info::of_record("", record)?;
+    Some(Attributes { modified: info.modified(), executable: info.is_executable() })
+}
+
+/// Returns the S3 metadata of a record, without public access, and without the times from which lifecycle rules would count.
+pub(super) fn object_of(record: &FileRecord) -> Bytes {
+    let v1::Object { etag, headers, tags, .. } =
+        v1::Object::decode(object::closed(&record.object)).unwrap_or_default();
+    v1::Object { etag, headers, tags, ..Default::default() }.encode_to_vec().into()
+}
+
+/// Whether storing `saved` in place of `present` would change nothing. The time of a folder does not count.
+pub(super) fn is_same(name: &str, saved: &FileRecord, present: &FileRecord) -> bool {
+    let access = |record: &FileRecord| {
+        record.posix.and_then(v1::Posix::for_copy).map(|posix| (posix.mode, posix.uid, posix.gid))
+    };
+    (&saved.blake3, &saved.xattrs, access(saved)) == (&present.blake3, &present.xattrs, access(present))
+        && object_of(saved) == object_of(present)
+        && (name::is_folder(name) || attributes_of(saved) == attributes_of(present))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn headers_and_tags_return_but_not_public_access() {
+        let property = |name: &str, value: &str| v1::Property { name: name.into(), value: value.into() };
+        let kept = v1::Object {
+            etag: "e".into(),
+            headers: vec![property("content-type", "text/html")],
+            tags: vec![property("a", "b")],
+            ..Default::default()
+        };
+        let mut saved = v1::Object { imported_ms: 5, stored_ms: 6, ..kept.clone() };
+        saved.headers.push(property(object::ACL, object::PUBLIC));
+        let record = FileRecord { object: saved.encode_to_vec().into(), ..Default::default() };
+        assert_eq!(object_of(&record), kept.encode_to_vec());
+        assert!(object_of(&FileRecord::default()).is_empty());
+    }
+}
