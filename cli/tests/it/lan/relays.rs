@@ -205,7 +205,7 @@ fn trust_and_traffic() {
     wait("the relays without a key to go", || (parents(&lab, 1) == [(5, 1)].into()).then_some(()));
 }
 
-/// A released relay and a new one serve a released machine, and go on after its upgrade. The new one then joins the tree.
+/// A released relay and a new one serve a released machine, and go on after its upgrade. Those that know the tree are then in it.
 #[test]
 fn beside_releases() {
     for release in Release::all() {
@@ -233,7 +233,9 @@ fn beside_releases() {
         lab.end("h1");
         lab.up("h1", &[]);
         wait("the rise", || (clients.run("h1", &["config", "set", "level", "now"]).code == 0).then_some(()));
-        wait("the tree", || (parents(&lab, 1) == [(6, 1)].into()).then_some(()));
+        let is_in_tree = |(relay, _): &(_, _)| *relay == 6 || level_of(&released) >= level::RELAYS;
+        let expected = [(5, 1), (6, 1)].into_iter().filter(is_in_tree).collect();
+        wait("the tree", || (parents(&lab, 1) == expected).then_some(()));
         exchange("after");
     }
 }

@@ -203,7 +203,7 @@ fn assert_past_kept(lab: &Lab, clients: &Clients<'_>, host: &str, left: &Path) {
     assert_eq!(clients.run(CLIENT, &["cat", "--at", "before", "history/file"]).ok().text().trim(), "first");
     clients.run(CLIENT, &["cat", "--at", "before", "history/deleted"]).ok();
     let versions = clients.run(CLIENT, &["ls", "--versions", "--json", "versions/public/locked"]).ok().json();
-    let locked = versions.iter().filter(|version| version["locked_until_ms"].is_u64());
+    let locked = versions.iter().filter(|version| !version["lock"].is_null());
     assert_eq!((versions.len(), locked.count()), (2, 1), "{versions:?}");
     Gateway { lab, host, login: None }.request("GET", "versions/public/locked", &[]);
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use gossamer_proto::level::{self, HIGHEST};
 use gossamer_proto::v1::Access;
+use gossamer_testbed::{Need, lacks};
 
 use super::clients::Clients;
 use super::lab::{Lab, RESERVE_MIB};
@@ -33,6 +34,9 @@ fn refusal() -> String {
 /// and everything is encrypted.
 #[test]
 fn after_the_last_machine() {
+    if lacks(&[Need::Program("tcpdump")]) {
+        return;
+    }
     for release in Release::all() {
         let Some(lab) = Lab::start(4) else { return };
         let programs = tempfile::tempdir().unwrap();
