@@ -127,10 +127,12 @@ impl Record {
     fn line(&self, ls: &Ls) -> String {
         let (row, Info { name, version, .. }) = (self.row(), &self.info);
         let retainer = [
-            row.unfinished.then(|| "(unfinished)".to_owned()),
             row.retained_by.map(str::to_owned),
             row.snapshot.map(str::to_owned),
-            self.until_ms.map(|until_ms| format!("until {}", size::minute(until_ms))),
+            match row.unfinished {
+                true => Some("(unfinished)".to_owned()),
+                false => self.until_ms.map(|until_ms| format!("until {}", size::minute(until_ms))),
+            },
             row.lock.map(|lock| format!("({})", lock.text())),
         ];
         let retainer = retainer.into_iter().flatten().collect::<Vec<_>>().join(" ");
