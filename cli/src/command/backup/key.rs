@@ -31,13 +31,10 @@ pub(super) fn run(
     }
     let (key, former) = keys.split_first().ok_or_else(|| no_own_job(name))?;
     match file {
+        Some(file) if is_given(file) && read_key(file).is_ok_and(|held| held == *key) => {}
         Some(file) if is_given(file) => {
-            if !read_key(file).is_ok_and(|held| held == *key) {
-                return Err(Failure::new(
-                    REFUSED,
-                    "--key-file exists, and does not have this key; choose another file",
-                ));
-            }
+            let why = "--key-file exists, and does not have this key; choose another file";
+            return Err(Failure::new(REFUSED, why));
         }
         Some(file) => {
             job.iter().try_for_each(|job| check_outside(file, &job.location))?;
