@@ -3,6 +3,7 @@
 use futures_util::{StreamExt, TryStreamExt};
 use gossamer_client::history::{self, HistorySelection, ListHistory};
 use gossamer_client::{Client, Info};
+use gossamer_world::known_bug::{self, KnownBug};
 
 use super::{Restore, explain_nothing_retained};
 use crate::Error;
@@ -32,7 +33,7 @@ async fn find_other_content(client: &Client, name: &str, current: Option<&Info>)
             let old = read_entry(&entry)?;
             let is_placeholder = entry.is_unfinished && old.size == 0 && current.is_some();
             if entry.ending.is_some()
-                && !is_placeholder
+                && (!is_placeholder || known_bug::is_back(KnownBug::UnfinishedSaveIsPrevious))
                 && current.is_none_or(|current| current.blake3 != old.blake3)
             {
                 return Ok(old);

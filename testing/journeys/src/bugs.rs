@@ -49,10 +49,14 @@ pub(crate) fn parse(name: &str) -> Result<Sought> {
 
 /// Looks for each bug in a process of its own, because a bug stays once it is back.
 pub(crate) fn find_all(seeds: &Range<u64>) -> Result<()> {
-    let mut missed = Vec::new();
-    for Sought { bug, .. } in ALL {
+    let program = std::env::current_exe()?;
+    let search = |Sought { bug, .. }| {
         let arguments = ["bugs", &format!("{seeds:?}"), "--bug", &format!("{bug:?}")];
-        if !Command::new(std::env::current_exe()?).args(arguments).status()?.success() {
+        (bug, Command::new(&program).args(arguments).spawn())
+    };
+    let mut missed = Vec::new();
+    for (bug, process) in ALL.map(search) {
+        if !process?.wait()?.success() {
             missed.push(bug);
         }
     }

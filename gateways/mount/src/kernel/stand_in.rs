@@ -4,8 +4,9 @@
 //! - No timer runs. What a mount does later by itself happens only in [`StandIn::pass_time`] and [`StandIn::wait_until_idle`].
 //!
 //! # What it does not guarantee
-//! - It has no caches, checks no modes, and sends one request at a time.
+//! - It has no caches, checks no modes, and sends one request at a time, all as the main thread of this process.
 
+use std::process;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,8 +25,6 @@ use crate::node::NodeId;
 use crate::state::FileSystem;
 use crate::{Config, Error, Owner};
 
-/// The one thread and process that makes all calls.
-const CALLER: u32 = 1;
 const IDLE_POLL_INTERVAL: Duration = Duration::from_millis(1);
 
 /// A shared mount without a mount point. Paths are relative to its folder.
@@ -97,7 +96,7 @@ impl StandIn {
 
     /// `close` of a descriptor that has a duplicate, so that the file stays open.
     pub async fn close_duplicate(&self, file: &Descriptor) -> Result<()> {
-        self.fs.close(file.handle, LockOwner::Fcntl(CALLER.into()), CALLER).await
+        self.fs.close(file.handle, LockOwner::Fcntl(process::id().into()), process::id()).await
     }
 
     /// `close` of the last descriptor.
@@ -185,7 +184,7 @@ impl StandIn {
     async fn create(&self, path: &str) -> Result<Descriptor> {
         let name = self.find_name(path).await?;
         let new = self.describe_new(FileType::RegularFile);
-        let (made, handle) = self.fs.create(name, new, Purpose::Write, CALLER).await?;
+        let (made, handle) = self.fs.create(name, new, Purpose::Write, process::id()).await?;
         Ok(Descriptor { node: made.id, handle })
     }
 
@@ -193,7 +192,7 @@ impl StandIn {
     async fn open_existing(&self, path: &str, purpose: Purpose) -> Result<Descriptor> {
         let attempt = async || {
             let node = self.find_node(path).await?;
-            Ok(Descriptor { node, handle: self.fs.open(node, purpose, CALLER).await? })
+            Ok(Descriptor { node, handle: self.fs.open(node, purpose, process::id()).await? })
         };
         match attempt().await {
             Err(Errno::STALE) => attempt().await,
@@ -204,7 +203,7 @@ impl StandIn {
     async fn find_node(&self, path: &str) -> Result<NodeId> {
         let mut node = NodeId::ROOT;
         for part in path.split('/').filter(|part| !part.is_empty()) {
-            node = self.fs.lookup(node, part, CALLER).await?.id;
+            node = self.fs.lookup(node, part, process::id()).await?.id;
         }
         Ok(node)
     }
@@ -215,7 +214,7 @@ impl StandIn {
     }
 
     async fn look_up(&self, name: &Name) -> Result<Attributes> {
-        self.fs.lookup(name.parent, &name.part, CALLER).await
+        self.fs.lookup(name.parent, &name.part, process::id()).await
     }
 
     fn describe_new(&self, kind: FileType) -> New {

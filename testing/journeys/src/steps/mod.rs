@@ -67,22 +67,26 @@ const KINDS: &[(Draw, [usize; 3])] = &[
     (draw_kind::<programs::Save>, [12, 8, 4]),
     (draw_kind::<programs::ChangeMode>, [2, 1, 1]),
     (draw_kind::<programs::Commit>, [4, 1, 1]),
-    (draw_kind::<undo::Mark>, [4, 2, 2]),
-    (draw_kind::<undo::UndoFile>, [5, 4, 1]),
-    (draw_kind::<undo::UndoDeletions>, [6, 2, 1]),
-    (draw_kind::<undo::UndoChanges>, [6, 2, 1]),
+    (draw_kind::<undo::Mark>, [3, 1, 1]),
+    (draw_kind::<undo::UndoFile>, [8, 4, 1]),
+    (draw_kind::<undo::UndoDeletions>, [5, 2, 1]),
+    (draw_kind::<undo::UndoChanges>, [7, 2, 1]),
     (draw_kind::<rollback::RollBack>, [5, 2, 1]),
     (draw_kind::<sharing::MoveWithRights>, [0, 4, 1]),
     (draw_kind::<sharing::Link>, [1, 7, 2]),
     (draw_kind::<sharing::Grant>, [1, 3, 1]),
-    (draw_kind::<backups::BackUp>, [1, 1, 10]),
-    (draw_kind::<backups::SetPolicy>, [0, 0, 3]),
+    (draw_kind::<backups::BackUp>, [1, 1, 8]),
+    (draw_kind::<backups::SetPolicy>, [0, 0, 4]),
     (draw_kind::<backups::SwapDisks>, [0, 0, 1]),
     (draw_kind::<backups::Restore>, [1, 1, 2]),
-    (draw_kind::<backups::Rehearse>, [0, 0, 2]),
+    (draw_kind::<backups::Rehearse>, [0, 0, 3]),
 ];
 
 pub(crate) fn draw(dice: &mut Dice, theme: Theme, model: &Model) -> Option<Rc<dyn Step>> {
+    // Most ways back need a moment.
+    if model.moments.is_empty() && dice.is_one_in(3) {
+        return draw_kind::<undo::Mark>(dice, model);
+    }
     let weighted = KINDS.iter().flat_map(|(draw, weights)| repeat_n(draw, weights[theme as usize]));
     dice.pick(weighted)?(dice, model)
 }

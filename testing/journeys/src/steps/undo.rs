@@ -75,7 +75,7 @@ pub(super) struct UndoDeletions {
 
 impl Step for UndoDeletions {
     fn draw(dice: &mut Dice, model: &Model) -> Option<Self> {
-        let since = dice.pick(model.moments.keys().copied().map(Some).chain([None]))?;
+        let since = dice.pick(model.moments.keys().copied()).filter(|_| !dice.is_one_in(4));
         Some(UndoDeletions { via: dice.pick([Via::Command, Via::Page])?, folder: dice.pick_folder()?, since })
     }
 

@@ -15,6 +15,11 @@ fn kept_journeys_pass() {
     run(&["kept"]);
 }
 
+#[test]
+fn known_bugs_are_found() {
+    run(&["bugs", SEEDS]);
+}
+
 fn run(arguments: &[&str]) {
     let program = Command::new(env!("CARGO_BIN_EXE_gossamer-journeys")).args(arguments).output();
     let ran = program.expect("the program starts");
