@@ -32,7 +32,7 @@ pub(crate) enum Departure {
 #[derive(Clone, Copy)]
 pub(crate) struct Save {
     pub(crate) content: Content,
-    pub(crate) author: Author,
+    author: Author,
     pub(crate) began: Tick,
     /// `None` while it is current.
     pub(crate) end: Option<End>,
@@ -90,11 +90,7 @@ impl Files {
     }
 
     /// The saves of a name that have ended after this step, the oldest first.
-    pub(crate) fn list_ended_after(
-        &self,
-        name: &str,
-        tick: Tick,
-    ) -> impl DoubleEndedIterator<Item = Save> + Clone {
+    pub(crate) fn list_ended_after(&self, name: &str, tick: Tick) -> impl Iterator<Item = Save> {
         self.saves(name).iter().copied().filter(move |save| save.end.is_some_and(|end| end.tick > tick))
     }
 

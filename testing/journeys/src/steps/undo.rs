@@ -135,7 +135,7 @@ impl Step for UndoChanges {
     fn predict(&self, model: &mut Model) -> Option<()> {
         let since = model.find_moment(self.since, self.folder)?;
         for name in list_changed(model, self.folder, Some(&since))? {
-            if depends_on_clock(model, &name, &since) {
+            if depends_on_clock(model, &name, &since) || may_be_reserved(model, &name, &since) {
                 return None;
             }
             let earlier = match since.kind {
@@ -190,12 +190,17 @@ fn find_before_first_change(model: &Model, name: &str, since: &Moment) -> Option
     if let Some(content) = since.tree.get(name) {
         return Some(*content);
     }
-    let mut later = model.files.list_ended_after(name, since.tick);
-    let is_missing = model.files.content(name).is_none();
-    // Programs make an empty file to reserve a name.
-    let is_save = |save: &Save| save.content != Content::EMPTY || save.author != Author::Mount;
-    let first = later.clone().find(is_save).or_else(|| later.next_back().filter(|_| is_missing))?;
+    let first = model.files.list_ended_after(name, since.tick).next()?;
     (first.end?.departure != Departure::Moved && !is_short_lived(model, name, since)).then_some(first.content)
+}
+
+/// Programs make an empty file to reserve a name. The manual leaves open whether that is the first save.
+fn may_be_reserved(model: &Model, name: &str, since: &Moment) -> bool {
+    let is_placeholder = |first: Save| {
+        first.content == Content::EMPTY && first.end.is_some_and(|end| end.departure == Departure::Replaced)
+    };
+    !since.tree.contains_key(name)
+        && model.files.list_ended_after(name, since.tick).next().is_some_and(is_placeholder)
 }
 
 /// Whether a name did not exist at the moment, and a mount was the last to take a file from it, as happens to journals and lock files.
