@@ -3,7 +3,7 @@
 //! # Invariant
 //! None is replaced in silence, not even with `--quiet`.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use gossamer_client::Client;
@@ -31,6 +31,10 @@ impl Newer {
 
     pub(crate) fn of_entries(direction: Direction, pair: &Pair, entries: &[Entry]) -> Newer {
         Newer(entries.iter().map(|entry| direction.target(pair, entry)).collect())
+    }
+
+    pub(crate) fn of_paths(paths: &[PathBuf]) -> Newer {
+        Newer(paths.iter().map(|path| path.display().to_string()).collect())
     }
 
     /// Lists them after a verb such as "replacing".

@@ -8,7 +8,7 @@
 //! - A key sees the rights of others only in the folders that it owns.
 
 use gossamer_client::link::KEY_PREFIX;
-use gossamer_client::{Client, KeyInfo, Kind};
+use gossamer_client::{AskError, Client, KeyInfo, Kind};
 use gossamer_proto::name;
 use gossamer_proto::rights::{Rights, scopes_of};
 
@@ -38,10 +38,45 @@ impl BoundRight {
     }
 }
 
+/// A right that opens nothing.
+#[derive(Debug)]
+pub enum Stranded {
+    /// A link whose name has other content than when it fell asleep.
+    Asleep {
+        /// The name of its key.
+        key: String,
+        /// The name of the file.
+        file: String,
+    },
+    /// A right to a file or folder that does not exist.
+    Gone {
+        /// The name of its key.
+        key: String,
+        /// That file or folder.
+        scope: String,
+    },
+}
+
+/// Returns the rights in these files and folders that open nothing.
+pub async fn find_stranded(client: &Client, scopes: &[String]) -> Result<Vec<Stranded>, Error> {
+    let is_inside = |name: &&String| scopes_of(name).any(|outer| scopes.iter().any(|scope| scope == outer));
+    let mut found = Vec::new();
+    for key in unless_refused(client.keys_with_gone().await)? {
+        for name in key.asleep.iter().chain(&key.gone).filter(is_inside) {
+            let is_there = key.asleep.contains(name) && find_record(client, name).await?.is_some();
+            found.push(match is_there {
+                true => Stranded::Asleep { key: key.name.clone(), file: name.clone() },
+                false => Stranded::Gone { key: key.name.clone(), scope: name.clone() },
+            });
+        }
+    }
+    Ok(found)
+}
+
 /// Returns the rights that would no longer reach their files after these items have moved. Must be called before the move.
 pub async fn find_left_behind(client: &Client, items: &[Item]) -> Result<Vec<BoundRight>, Error> {
     let mut found = Vec::new();
-    for key in list_keys(client).await? {
+    for key in unless_refused(client.keys().await)? {
         for (scope, rights) in key.grants.iter().filter(|(scope, _)| !key.asleep.contains(scope)) {
             let Some(item) = items.iter().find(|item| item.has(scope)) else { continue };
             let to = item.target_of(scope);
@@ -90,7 +125,7 @@ pub async fn take_along(
 
 /// Returns the links to these folders and to those in them, as the names of key and folder. They show whatever gets that name later.
 pub async fn find_folder_links(client: &Client, folders: &[&str]) -> Result<Vec<(String, String)>, Error> {
-    let keys = if folders.is_empty() { Vec::new() } else { list_keys(client).await? };
+    let keys = if folders.is_empty() { Vec::new() } else { unless_refused(client.keys().await)? };
     let mut links = Vec::new();
     for key in keys.into_iter().filter(|key| key.name.starts_with(KEY_PREFIX)) {
         let scopes = key.grants.into_iter().map(|(scope, _)| scope);
@@ -101,9 +136,9 @@ pub async fn find_folder_links(client: &Client, folders: &[&str]) -> Result<Vec<
     Ok(links)
 }
 
-/// Guests may list none, and a cluster of the first level has none.
-async fn list_keys(client: &Client) -> Result<Vec<KeyInfo>, Error> {
-    match client.keys().await {
+/// Guests may list no keys, and a cluster of the first level has none.
+fn unless_refused(listed: Result<Vec<KeyInfo>, AskError>) -> Result<Vec<KeyInfo>, Error> {
+    match listed {
         Err(error) if matches!(error.kind(), Kind::Refused | Kind::Usage) => Ok(Vec::new()),
         listed => Ok(listed?),
     }

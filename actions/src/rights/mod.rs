@@ -3,5 +3,5 @@
 mod bound;
 mod typed;
 
-pub use bound::{BoundRight, find_folder_links, find_left_behind, take_along};
+pub use bound::{BoundRight, Stranded, find_folder_links, find_left_behind, find_stranded, take_along};
 pub use typed::{TypedRights, date, scope};

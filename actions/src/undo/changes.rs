@@ -121,7 +121,11 @@ async fn count<T>(mut items: Items<'static, T>, files_in: fn(&T) -> u64) -> Resu
 fn list_history(client: &Client, list: ListHistory) -> Items<'static, Restore> {
     let restores = client.history(list).err_into().and_then(|entry| {
         let current = Some(entry.current_version).filter(|version| *version > 0);
-        let restore = |old| Restore { is_short_lived: entry.is_short_lived, ..Restore::new(old, current) };
+        let restore = |old| Restore {
+            is_short_lived: entry.is_short_lived,
+            is_added: entry.is_added,
+            ..Restore::new(old, current)
+        };
         ready(read_entry(&entry).map(restore))
     });
     restores.boxed()

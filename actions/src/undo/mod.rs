@@ -38,13 +38,15 @@ pub struct Restore {
     pub current: Option<u64>,
     /// Whether a mount has removed it soon after its last write, as happens to journals and lock files.
     pub is_short_lived: bool,
+    /// Whether its name did not exist at the moment. It is then the first save of that file.
+    pub is_added: bool,
     /// The version of the copy, once it is written.
     pub version: Option<u64>,
 }
 
 impl Restore {
     pub(crate) fn new(old: Info, current: Option<u64>) -> Restore {
-        Restore { old, current, is_short_lived: false, version: None }
+        Restore { old, current, is_short_lived: false, is_added: false, version: None }
     }
 
     /// Writes the copy, unless the name has changed since it was looked up.

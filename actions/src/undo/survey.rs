@@ -21,6 +21,8 @@ pub struct Count {
     pub records: u64,
     /// Number of current files that are replaced.
     pub replaced: u64,
+    /// Number of those that did not exist at the moment, and get their first save back.
+    pub replaced_added: u64,
     /// Number of short-lived files that come back.
     pub short_lived: u64,
     /// Number of those that stay deleted.
@@ -70,6 +72,7 @@ impl Survey {
         self.count.sum = self.count.sum + other.count.sum;
         self.count.records += other.count.records;
         self.count.replaced += other.count.replaced;
+        self.count.replaced_added += other.count.replaced_added;
         self.count.short_lived += other.count.short_lived;
         self.count.left_out += other.count.left_out;
         self.new_files.append(&mut other.new_files);
@@ -123,11 +126,12 @@ impl Survey {
         Ok(())
     }
 
-    fn add(&mut self, Restore { old, current, is_short_lived, .. }: &Restore) {
+    fn add(&mut self, Restore { old, current, is_short_lived, is_added, .. }: &Restore) {
         let files = Sum::of(old).files;
         self.count.sum = self.count.sum + Sum::of(old);
         self.count.records += 1;
         self.count.replaced += files * u64::from(current.is_some());
+        self.count.replaced_added += files * u64::from(current.is_some() && *is_added);
         self.count.short_lived += files * u64::from(*is_short_lived);
     }
 

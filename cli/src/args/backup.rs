@@ -46,7 +46,7 @@ pub(crate) enum BackupAction {
         /// The job
         name: String,
         /// Only list them
-        #[arg(long)]
+        #[arg(short = 'n', long)]
         dry_run: bool,
         /// The data folder of `gossamer up` on this machine
         #[arg(long, value_name = "DIR")]

@@ -34,6 +34,10 @@ pub(super) fn message(command: &Command) -> &'static str {
             BackupAction::Get(_) | BackupAction::Restore(_) => {
                 "interrupted; run the same command again to resume"
             }
+            BackupAction::Put(_) => {
+                "interrupted; the folder may be a mixture; run the same command again for the rest"
+            }
+            BackupAction::Refill { .. } => PARTLY_DONE,
             _ => "interrupted",
         },
         Command::Bench(_) => "interrupted; `gossamer rm -r bench/` removes what was stored",

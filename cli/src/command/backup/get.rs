@@ -20,6 +20,7 @@ use crate::command::rescue::is_within;
 use crate::copier::{self, Copier};
 use crate::failure::{Failure, USAGE};
 use crate::here;
+use crate::newer::Newer;
 use crate::show::{size, tell};
 
 pub(super) async fn run(common: &Common, get: BackupGet) -> Result<(), Failure> {
@@ -60,8 +61,9 @@ pub(super) async fn run(common: &Common, get: BackupGet) -> Result<(), Failure> 
     let mut plan = match scope {
         Scope::File(_) => Plan { files: entries, ..Plan::default() },
         Scope::Folder(_) => {
+            // Damage may have left size and time as they were.
+            let mut options = Options { checksum: true, ..copier.options.clone() };
             // The comparison would follow every link.
-            let mut options = copier.options.clone();
             links.iter().chain(&added).for_each(|path| options.exclude.add_path(path.trim_end_matches('/')));
             survey::listed_to_here(None, &pair, entries, &options, &mut failures).await?
         }
@@ -74,6 +76,7 @@ pub(super) async fn run(common: &Common, get: BackupGet) -> Result<(), Failure> 
         let mut links = tree.paths_of(FileType::Link).map(|path| pair.here.join(path));
         links.try_for_each(|link| copier::say(common, "link", &link.display().to_string()))?;
     } else {
+        Newer::of_paths(&tree.find_files_at_links()).keep_local_files().await;
         let tree = tree.clone();
         World::real().blocking.run(move || tree.make_folders()).await;
     }

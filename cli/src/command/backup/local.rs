@@ -120,6 +120,12 @@ impl LocalTree {
         self.nodes_of(kind).map(|node| node.path.as_str())
     }
 
+    /// Returns the local files in whose places links are to be made.
+    pub(super) fn find_files_at_links(&self) -> Vec<PathBuf> {
+        let paths = self.paths_of(FileType::Link).map(|path| self.top.join(path));
+        paths.filter(|path| fs::symlink_metadata(path).is_ok_and(|there| there.is_file())).collect()
+    }
+
     /// Creates the folders that have a mode, and lets their owner write. What fails here fails again in the copy, which reports it.
     pub(super) fn make_folders(&self) {
         for node in self.nodes_of(FileType::Folder) {

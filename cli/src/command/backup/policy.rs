@@ -1,9 +1,9 @@
 //! The policy of a job, for people and in JSON.
 
-use std::time::Duration;
-
 use gossamer_backup::{Policy, Retention};
 use serde::Serialize;
+
+use crate::show::size;
 
 /// A policy in JSON. Fields are only ever added.
 #[derive(Serialize)]
@@ -26,9 +26,9 @@ impl PolicyRow {
     }
 }
 
-/// Such as `every 1day at 03:00 Europe/Berlin`.
+/// Such as `every 1d at 03:00 Europe/Berlin`.
 pub(super) fn describe_schedule(policy: &Policy) -> String {
-    let every = humantime::format_duration(Duration::from_millis(policy.every_ms));
+    let every = size::retention(policy.every_ms);
     match &policy.time {
         _ if policy.every_ms == 0 => "on request".to_owned(),
         Some(time) => format!("every {every} at {time}"),

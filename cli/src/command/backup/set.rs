@@ -53,6 +53,14 @@ pub(super) async fn run(common: &Common, set: BackupSet) -> Result<(), Failure> 
     if change != PolicyChange::default() || options.has_rate() || access.credentials.is_some() {
         job.write(&dir, &name)?;
     }
+    if change.every_ms.is_none() && policy.every_ms != former_policy.every_ms {
+        tell!(
+            "gossamer: a time of day needs whole days, so {name} no longer runs {}",
+            describe_schedule(&former_policy)
+        );
+    } else if change.time.is_none() && policy.time != former_policy.time {
+        tell!("gossamer: a time of day needs whole days, so {name} no longer has one");
+    }
     if common.json {
         let limit_rate = job.bytes_per_second.map(Into::into);
         return show::unless_closed(show::json(&Changed {

@@ -2,7 +2,7 @@
 //!
 //! - [`undo`], [`rollback`], [`snapshot`], [`purge`], [`bucket`]: one command each; [`ls`]: `ls --deleted` and `ls --versions`
 //! - [`view`]: `--at` and `--version` of the commands that read; [`lock`]: how object locks are shown; [`audit`]: rows of `audit`
-//! - [`keep`]: the question before undo is shortened
+//! - [`keep`]: the question before undo is shortened; [`stranded`]: rights that do not come back with their files
 
 pub(super) mod audit;
 mod bucket;
@@ -12,6 +12,7 @@ pub(super) mod ls;
 mod purge;
 mod rollback;
 mod snapshot;
+mod stranded;
 mod undo;
 pub(super) mod view;
 

@@ -9,7 +9,7 @@ use gossamer_client::history::Moment;
 use gossamer_proto::typed::for_shell;
 use serde::Serialize;
 
-use super::view;
+use super::{stranded, view};
 use crate::args::{Common, Rollback, Since};
 use crate::command::key::shown;
 use crate::command::{client, full_entry, mount};
@@ -99,6 +99,7 @@ pub(super) async fn run(common: &Common, args: Rollback) -> Result<(), Failure> 
     let done = format!("rolled back {}", size::files(outcome.done.files));
     if outcome.failures.count() == 0 && !common.quiet {
         tell!("gossamer: {done}");
+        stranded::tell_all(&client, &folder).await;
     }
     say_failed(common, outcome.failures.kept())?;
     let rest = format!("{done}, so {} is a mixture; repeat this with --to {repeatable}", shown(&folder));

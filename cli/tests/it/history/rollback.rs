@@ -92,7 +92,8 @@ fn in_a_mount() {
     });
     let undone = user.types("undo rollback-mount/ --since mount-before --replace --yes").ok().stderr;
     assert!(
-        undone.contains("kept: 1 file") && undone.contains("rollback rollback-mount/ --to mount-before"),
+        undone.contains("not deleted: 1 file")
+            && undone.contains("rollback rollback-mount/ --to mount-before"),
         "{undone}"
     );
 

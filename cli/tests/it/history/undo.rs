@@ -44,6 +44,20 @@ fn one_file() {
     assert_eq!(content(), "second");
 }
 
+/// A file that was added since the moment goes back to its first save, which the question and the summary say.
+#[test]
+fn added_and_overwritten() {
+    let user = User::with_history();
+    user.stores("undo-added/old", "old");
+    let since = user.types("stat --json undo-added/old").ok().json()[0]["version"].clone();
+    ["draft", "final"].into_iter().for_each(|text| user.stores("undo-added/new", text));
+    let line = format!("undo undo-added/ --since {since} --replace");
+    user.types(&line).fails(2, "1 added since, which get their first save back");
+    assert!(user.types(&format!("{line} --yes")).ok().stderr.contains("back to the first save: 1 file"));
+    user.types("undo undo-added/new").ok();
+    assert_eq!(user.types("cat undo-added/new").ok().text(), "final");
+}
+
 /// The line brings back what the command has deleted, whatever the names are, and nothing that was deleted before.
 #[test]
 fn after_rm() {

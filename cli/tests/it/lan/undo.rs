@@ -84,6 +84,27 @@ fn rights_of_a_moved_folder() {
     assert!(types(&owner, "rm -r --yes docs/").ok().stderr.contains("a link to docs/d/ stays"));
 }
 
+/// Ransomware overwrites and renames a file, so its link waits for the wrong content. A rollback says so, and its advice works.
+#[test]
+fn rights_after_a_rollback() {
+    let Some(lab) = Lab::start(2) else { return };
+    let owner = lab.found("h1", "lab");
+    wait_level(&owner, level::ROLLBACK);
+    owner.put("h2", "docs/a", 1, 100);
+    types(&owner, "link docs/a").ok();
+    types(&owner, "snapshot add before docs/").ok();
+    owner.put("h2", "docs/a", 2, 100);
+    types(&owner, "mv docs/a docs/a.locked").ok();
+    owner.put("h2", "docs/new/b", 3, 100);
+    key(&lab, &owner, "anna --read docs/new/");
+
+    let said = types(&owner, "rollback docs/ --to before --yes").ok().stderr;
+    assert!(said.contains("anna has a right to docs/new/"), "{said}");
+    assert!(types(&owner, "key ls").ok().text().contains("asleep"));
+    types(&owner, said.lines().find_map(|line| line.split_once("made for: gossamer ")).expect(&said).1).ok();
+    assert!(!types(&owner, "key ls").ok().text().contains("asleep"));
+}
+
 /// The file is larger than what a download fetches ahead, and is replaced while the download waits for its pipe.
 #[test]
 fn a_download_outlasts_its_file() {

@@ -20,6 +20,7 @@ mod transfer;
 
 use std::time::Duration;
 
+use gossamer_actions::undo::is_off;
 use gossamer_client::{Client, Kind};
 use gossamer_proto::name::is_folder;
 use gossamer_proto::typed::for_shell;
@@ -103,7 +104,7 @@ pub(super) async fn run(common: &Common, put: BackupPut) -> Result<(), Failure> 
         }
         in_use::await_unused(common, &client, &plan).await?;
         if reach > Reach::Missing && plan.overwrites() {
-            snapshot = keep_present(common, &client, &destination, reach).await?;
+            snapshot = keep_present(common, &client, &destination, reach, put.yes).await?;
         }
         let bytes = plan.store.iter().map(|(name, _)| destination.saved[name].size).sum();
         let bar = Bar::of_many(plan.store.len() as u64, bytes, common.quiet);
@@ -156,6 +157,7 @@ async fn keep_present(
     client: &Client,
     destination: &Destination<'_>,
     reach: Reach,
+    is_confirmed: bool,
 ) -> Result<Option<String>, Failure> {
     let taken = async {
         let name = format!("before-backup-put-{}", client.last_index().await?);
@@ -163,7 +165,14 @@ async fn keep_present(
     };
     let name = match taken.await {
         Err(error) if error.kind() == Kind::Refused && reach < Reach::Exact => {
-            tell!("gossamer: only undo keeps what is replaced: {error}");
+            if !is_off(client, destination.folder()).await {
+                tell!("gossamer: only undo keeps what is replaced: {error}");
+            } else if !is_confirmed {
+                question::confirm(
+                    "replace files for good, as undo is off there and this key takes no snapshot",
+                )
+                .await?;
+            }
             return Ok(None);
         }
         taken => taken?,

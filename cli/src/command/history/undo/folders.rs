@@ -10,7 +10,7 @@ use gossamer_proto::typed::for_shell;
 
 use super::{is_file, say};
 use crate::args::{Common, Since, Undo};
-use crate::command::history::view;
+use crate::command::history::{stranded, view};
 use crate::command::key::shown;
 use crate::command::prefix::first_of;
 use crate::failure::Failure;
@@ -57,6 +57,9 @@ pub(super) async fn run(
             tell!("gossamer: {done}");
         }
         tell_rest(undo, &plan, rest, &moment);
+        if !undo.dry_run && outcome.done.files > 0 {
+            stranded::tell_sleeping_links(client, plan.scopes()).await;
+        }
     }
     say_failed(common, outcome.failures.kept())?;
     failures::end(common, &outcome.failures, &done)
@@ -94,6 +97,12 @@ async fn ask(client: &Client, plan: &Plan) -> Result<(), Failure> {
     }
     if count.replaced > 0 {
         action += &format!(", overwriting {}", size::files(count.replaced));
+        if count.replaced_added > 0 {
+            action += &format!(
+                " ({} added since, which get their first save back)",
+                size::count(count.replaced_added)
+            );
+        }
         for scope in plan.scopes() {
             if is_off(client, scope).await {
                 return question::confirm(&format!("{action} for good, as undo is off there")).await;
@@ -152,13 +161,19 @@ fn tell_rest(undo: &Undo, plan: &Plan, rest: Rest, moment: &str) {
             size::files(rest.changed)
         );
     }
+    if count.replaced_added > 0 {
+        tell!(
+            "gossamer: added since and then overwritten, so back to the first save: {}; `gossamer undo FILE` returns to the last",
+            size::files(count.replaced_added)
+        );
+    }
     if rest.added > 0 {
         let folder = match plan.scopes() {
             [folder] => for_shell(shown(folder)),
             _ => "FOLDER/".into(),
         };
         tell!(
-            "gossamer: added since, and kept: {}; for exactly the former state, as a database needs it: gossamer rollback {folder} --to {moment}",
+            "gossamer: added since, and not deleted: {}; for exactly the former state, as a database needs it: gossamer rollback {folder} --to {moment}",
             size::files(rest.added)
         );
     }

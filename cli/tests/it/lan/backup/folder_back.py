@@ -111,6 +111,17 @@ def onto_a_disk(saved: dict[str, State]) -> None:
     for _ in range(2):
         backup("get", "usb", "home/project/", "out")
         assert tree(Path("out")) == expected
+    link = next(path for path in Path("out").rglob("*") if path.is_symlink())
+    link.unlink()
+    link.write_text("new work")
+    database = Path("out/db")
+    times = (database.stat().st_atime_ns, database.stat().st_mtime_ns)
+    database.write_bytes(bytes(database.stat().st_size))
+    os.utime(database, ns=times)
+    os.environ["XDG_STATE_HOME"] = str(Path("state").absolute())
+    backup("get", "usb", "home/project/", "out")
+    assert tree(Path("out")) == expected
+    assert [kept.read_text() for kept in Path("state").rglob(link.name)] == ["new work"]
     shutil.rmtree("out/ssh")
     Path("elsewhere").mkdir()
     Path("out/ssh").symlink_to("../elsewhere")
