@@ -114,12 +114,12 @@ impl<O: Origin, P: CopyProgress> Fetch<'_, O, P> {
         let (world, modes) =
             (self.world.clone(), Vec::from_iter(names.iter().map(|name| self.origin.mode_of(name))));
         let write = move || -> Vec<Option<u64>> {
-            let write = |((path, mode), found): ((&PathBuf, Option<u32>), Option<(Info, Bytes)>)| {
+            let write = |path: &PathBuf, mode: Option<u32>, found: Option<(Info, Bytes)>| {
                 let (info, content) = found?;
                 let sink = FileSink::new(&world, path).ok()?.without_sync().within_mode(mode);
                 sink.write_at_once(&info, &content).ok().map(|()| info.size)
             };
-            paths.iter().zip(modes).zip(found).map(write).collect()
+            paths.iter().zip(modes).zip(found).map(|((path, mode), found)| write(path, mode, found)).collect()
         };
         let written = self.world.blocking.run(write).await;
         for ((pair, entry), written) in group.into_iter().zip(written) {

@@ -95,7 +95,7 @@ async fn supervise(mut command: Command) -> io::Result<u8> {
         }
         // This fails once there are no children.
         while let Ok(Some((child, status))) = wait(WaitOptions::NOHANG) {
-            exit_code = exit_code.or((child == program).then(|| code(status)));
+            exit_code = exit_code.or_else(|| (child == program).then(|| code(status)));
         }
         if let Some(exit_code) = exit_code.filter(|_| stop.is_over()) {
             return Ok(exit_code);

@@ -76,7 +76,7 @@ impl Page {
     pub(crate) async fn links(&self, session: &Session) -> Result<Response<Body>, Refusal> {
         let keys = session.client.keys_with_gone().await?;
         let links = keys.into_iter().filter(|key| key.name.starts_with(KEY_PREFIX)).filter_map(|key| {
-            let name = awake_scopes(&key).next().or(key.asleep.first())?.clone();
+            let name = awake_scopes(&key).next().or_else(|| key.asleep.first())?.clone();
             let (asleep, gone) = (key.asleep.contains(&name), key.gone.contains(&name));
             Some(ListedLink { key: key.name, name, until_ms: key.until_ms, asleep, gone })
         });

@@ -23,7 +23,7 @@ pub(super) struct Closer {
 
 impl Closer {
     /// Whether it belongs to the process that has opened the file, and that has no other descriptor for it.
-    pub(super) async fn is_last(self) -> bool {
+    pub(super) async fn closes_last_copy(self) -> bool {
         let looking = tokio::task::spawn_blocking(move || self.is_of_opener() && !self.has_copy());
         matches!(tokio::time::timeout(LOOK_TIMEOUT, looking).await, Ok(Ok(true)))
     }

@@ -105,7 +105,7 @@ impl FileSystem {
             return Ok(());
         }
         if let Some(closer) = closer
-            && closer.is_last().await
+            && closer.closes_last_copy().await
         {
             self.state().saves.presume_closed(id, handle);
         }

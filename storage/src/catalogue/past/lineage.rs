@@ -137,7 +137,7 @@ impl<'a, 'w> Lineage<'a, 'w> {
         }
         let mut later = old::newest_from(self.txn, self.name, step.record.version, MAX_SCANNED_RECORDS)?;
         self.visits += later.len();
-        let place = later.iter().rposition(is_save).or(current.is_none().then_some(0));
+        let place = later.iter().rposition(is_save).or_else(|| current.is_none().then_some(0));
         Ok(place.filter(|place| *place < later.len()).map(|place| later.swap_remove(place)))
     }
 
