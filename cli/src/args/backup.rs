@@ -15,7 +15,7 @@ use super::{Choice, number};
 pub(crate) enum BackupAction {
     /// Let this machine back up the cluster regularly, or give its job a further disk
     #[command(after_help = "Examples:\n  gossamer backup add usb /mnt/usb --key-file usb.key --every 6h\n  \
-        gossamer backup add far https://HOST/BUCKET/lab --key-file far.key --credentials FILE --time 03:00\n\n\
+        gossamer backup add far https://HOST/BUCKET --key-file KEY --credentials FILE\n\n\
         A new target gets a backup a day, and keeps the last 24, and 7 daily, 4 weekly and 12 monthly ones. \
         With any --keep option, the others are 0.\n\
         A target that has backups needs their key, and keeps the options that are not given.\n\

@@ -119,7 +119,7 @@ fn after_sync() {
     wait("the deletion", || (user.types("stat undo-sync/docs/b").code == 3).then_some(()));
     assert!(watch.try_wait().unwrap().is_none());
     kill_process(Pid::from_child(&watch), Signal::INT).unwrap();
-    user.undoes(finish(watch).stderr.lines().find(|line| line.starts_with("To undo")).unwrap()).ok();
+    user.undoes(finish(watch).stderr.lines().rfind(|line| line.starts_with("To undo")).unwrap()).ok();
     assert_eq!(user.types("cat undo-sync/docs/b").ok().text(), "docs/b");
 }
 

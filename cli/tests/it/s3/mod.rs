@@ -15,6 +15,7 @@ use tempfile::TempDir;
 
 use crate::cluster::{wait, wait_lasting};
 use crate::program::{PROGRAM, gossamer};
+use crate::usage::usual_ports;
 
 const TEST_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/s3");
 
@@ -27,6 +28,7 @@ pub(crate) struct Dev {
 
 impl Dev {
     pub(crate) fn start() -> Dev {
+        let _ports = usual_ports();
         let dir = tempfile::tempdir().unwrap();
         let log = dir.path().join("log");
         let mut dev = gossamer();
@@ -78,6 +80,7 @@ impl Dev {
 
 impl Drop for Dev {
     fn drop(&mut self) {
+        let _ports = usual_ports();
         let _ = kill_process(Pid::from_child(&self.process), Signal::INT);
         let _ = self.process.wait();
     }

@@ -5,12 +5,14 @@ use std::process::Stdio;
 
 use rustix::process::{Pid, Signal, kill_process};
 
+use super::usual_ports;
 use crate::cluster::wait;
 use crate::program::gossamer;
 
 /// It prints commands to type, these work, and Ctrl-C ends it without leaving anything behind.
 #[test]
 fn from_start_to_ctrl_c() {
+    let _ports = usual_ports();
     let (dir, log) = (tempfile::tempdir().unwrap(), tempfile::NamedTempFile::new().unwrap());
     let mut dev = gossamer();
     dev.args(["dev", "--nodes", "3"]).env("TMPDIR", dir.path()).stdin(Stdio::null()).stdout(Stdio::piped());

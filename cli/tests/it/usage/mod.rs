@@ -54,8 +54,9 @@ fn shared() -> Arc<Cluster> {
     })
 }
 
-/// Held by a test while it binds the usual ports of this machine, from 4168 on, so that no other test does.
-fn usual_ports() -> MutexGuard<'static, ()> {
+/// Held by a test while it binds the usual ports of this machine, so that no other test does. Also held while `dev` starts or stops: the
+/// nodes of one that stops would join the queue server that gets its port.
+pub(crate) fn usual_ports() -> MutexGuard<'static, ()> {
     static PORTS: Mutex<()> = Mutex::new(());
     PORTS.lock().unwrap_or_else(PoisonError::into_inner)
 }
