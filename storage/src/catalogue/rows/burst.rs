@@ -24,6 +24,12 @@ pub(in super::super) struct Burst {
     /// Whether it was current at the beginning of a second.
     #[prost(bool, tag = "5")]
     pub spans_second: bool,
+    /// The version of the last record that was dropped. From level 4 on.
+    #[prost(uint64, tag = "6")]
+    pub dropped_version: u64,
+    /// When the record ended that marks the gap of that one.
+    #[prost(uint64, tag = "7")]
+    pub mark_ms: u64,
 }
 
 /// Which records of a name a burst counts.

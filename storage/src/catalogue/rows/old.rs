@@ -167,6 +167,20 @@ pub(in super::super) fn newest_from(
     rows.into_iter().map(|(_, value)| decode(value)).collect()
 }
 
+/// Returns the newest old record of a name whose version lies between these two.
+pub(in super::super) fn newest_between(
+    txn: &Transaction<'_>,
+    name: &str,
+    above: u64,
+    below: u64,
+) -> Result<Option<Old>, BackendError> {
+    if below <= above + 1 {
+        return Ok(None);
+    }
+    let mut rows = txn.scan(&key(name, below - 1), &key(name, above), 1)?;
+    rows.pop().map(|(_, value)| decode(value)).transpose()
+}
+
 /// Returns the common prefix of the queue of what undo retains in a bucket.
 pub(in super::super) fn undo_queue(bucket: &str) -> Vec<u8> {
     [&[QUEUE_KIND, b'u'], bucket.as_bytes(), &[0]].concat()

@@ -37,25 +37,26 @@ pub(super) fn note(
     }
     let stored = burst::find(&draft.txn, name, series)?;
     let before = stored.as_ref().filter(|before| timeline.last_ms.abs_diff(before.ended_ms) < MINUTE_MS);
-    let burst = Burst {
+    let mut burst = Burst {
         records: before.map_or(1, |before| before.records.saturating_add(1)),
         version: record.version,
         ended_ms: timeline.last_ms,
         spans_minute: record.version <= timeline.minute_index,
         spans_second: record.version <= timeline.second_index,
+        ..before.cloned().unwrap_or_default()
     };
+    let thinned = before.filter(|before| before.records > LEADING_RECORDS && !before.spans_minute);
+    let mut dispensable = thinned.map(|before| old::get(&draft.txn, name, before.version)).transpose()?;
+    if let Some(old) = dispensable.as_ref().filter(|_| draft.head.globals.level() >= level::ROLLBACK)
+        && !mark_gap(draft, name, old, &mut burst)?
+    {
+        dispensable = None;
+    }
     if let Some(stored) = &stored {
         draft.remove_known(burst::key(name, series), &stored.encode_to_vec());
     }
     draft.insert(burst::key(name, series), burst.encode_to_vec().into());
-    let Some(before) = before.filter(|before| before.records > LEADING_RECORDS && !before.spans_minute)
-    else {
-        return Ok(());
-    };
-    let dispensable = old::get(&draft.txn, name, before.version)?;
-    if draft.head.globals.level() >= level::ROLLBACK && !mark_gap(draft, name, &dispensable)? {
-        return Ok(());
-    }
+    let Some((before, dispensable)) = thinned.zip(dispensable) else { return Ok(()) };
     if before.spans_second {
         timeline::mark_incomplete(draft, before.ended_ms, &dispensable)?;
     }
@@ -64,15 +65,26 @@ pub(super) fn note(
 
 /// Marks the predecessor of a record that is to be dropped. Otherwise the name would seem not to have existed meanwhile. Returns false if
 /// none has ended within a minute: the record then stays, so that a gap never outlasts its mark by more than that.
-fn mark_gap(draft: &mut Draft<'_>, name: &str, dropped: &Old) -> Result<bool, BackendError> {
-    let is_near =
-        |last: &Old| !last.is_purged && dropped.ending.unix_ms.abs_diff(last.ending.unix_ms) < MINUTE_MS;
-    let Some(last) = old::newest_upto(&draft.txn, name, dropped.record.version - 1)?.filter(is_near) else {
-        return Ok(false);
-    };
-    if !last.precedes_gap {
-        draft.set(old::key(name, last.record.version), Old { precedes_gap: true, ..last }.encode())?;
+fn mark_gap(
+    draft: &mut Draft<'_>,
+    name: &str,
+    dropped: &Old,
+    burst: &mut Burst,
+) -> Result<bool, BackendError> {
+    let is_near = |ended_ms: u64| dropped.ending.unix_ms.abs_diff(ended_ms) < MINUTE_MS;
+    // A scan that went further back would have to skip the removed rows of the whole gap.
+    match old::newest_between(&draft.txn, name, burst.dropped_version, dropped.record.version)? {
+        Some(last) if !last.is_purged && is_near(last.ending.unix_ms) => {
+            burst.mark_ms = last.ending.unix_ms;
+            if !last.precedes_gap {
+                draft
+                    .set(old::key(name, last.record.version), Old { precedes_gap: true, ..last }.encode())?;
+            }
+        }
+        None if burst.dropped_version > 0 && is_near(burst.mark_ms) => {}
+        _ => return Ok(false),
     }
+    burst.dropped_version = dropped.record.version;
     Ok(true)
 }
 
