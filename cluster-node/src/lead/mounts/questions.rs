@@ -24,7 +24,7 @@ const WHOLE_FILE: v1::ByteLock = v1::ByteLock { start: 0, end: 1 << 63, is_exclu
 #[derive(Default)]
 pub(super) struct Questions {
     waiting: VecDeque<(v1::LockQuestion, oneshot::Sender<v1::LockAnswer>)>,
-    /// Who waits for the answer to the latest question that was passed on.
+    /// Gets the answer to the latest question that was passed on.
     asker: Option<oneshot::Sender<v1::LockAnswer>>,
     /// The number of that question.
     passed_on: u64,
@@ -95,7 +95,7 @@ async fn find_conflict(
     if let Ok(Ok(answer)) = timeout(MAX_SILENCE.saturating_sub(silence), answer).await {
         return Ok(answer.conflict);
     }
-    // Whoever really asks for the lock gets it from a silent mount.
+    // A silent mount loses the lock to the next one that really asks for it.
     let is_alive = lead.renewals.with(term, held.session, |mount| mount.silence() < MAX_SILENCE);
     Ok((is_alive != Some(false)).then_some(WHOLE_FILE))
 }
