@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154 # ./test sets `built` and `results`
-# The parts of `./test --long`, which sources this file. Each prints its results; docs/reliability.md explains the figures.
+# The parts of `./test --long`, which sources this file. Each prints its results; docs/design/reliability.md explains the figures.
 
 long_parts=(packages seeds drops bugs relays journeys disks releases sizes s3 address mounts nemesis spread back failover fuzz soak overload)
 

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. Give each cluster a job of its own; see docs/monitoring.md.
+# Alert rules for Prometheus. Give each cluster a job of its own; see docs/operations/monitoring.md.
 groups:
   - name: gossamer
     rules:

@@ -56,7 +56,7 @@ pub enum Error {
     Backup(#[from] gossamer_backup::Error),
     #[error(
         "{0} has MinIO's data (.minio.sys), which gossamer cannot read; nothing was changed. Give gossamer a \
-         folder of its own, and copy the objects with `gossamer import`: see docs/from-minio.md"
+         folder of its own, and copy the objects with `gossamer import`: see docs/guides/from-minio.md"
     )]
     MinioData(PathBuf),
     #[error(

@@ -1,5 +1,5 @@
 //! Redis as a registry. Each cluster has a key with a time to live, `gossamer:cluster:NAME`, and changes are announced on a channel. In a
-//! Redis Cluster, which shards its keys, the key is `gossamer:{cluster}:NAME`. docs/clusters.md lists the rights that the Redis user needs.
+//! Redis Cluster, which shards its keys, the key is `gossamer:{cluster}:NAME`. docs/guides/clusters.md lists the rights that the Redis user needs.
 
 mod connection;
 mod tls;

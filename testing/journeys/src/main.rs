@@ -1,5 +1,5 @@
 //! Seeded journeys: a user saves, deletes, shares, undoes and restores a dozen files through all interfaces of one machine. After each step,
-//! all of them have to show what a model says. docs/testing.md says how a feature joins.
+//! all of them have to show what a model says. docs/development/testing.md says how a feature joins.
 //!
 //! # Layout
 //! - [`steps`]: what the user does, and what the manual promises for it; [`dice`]: the choices of a seed

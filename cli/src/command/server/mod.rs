@@ -92,7 +92,7 @@ fn volume(mut typed: Vec<PathBuf>, variable: Option<String>) -> Result<PathBuf, 
         [one] if !is_several(&one.to_string_lossy()) => here::absolute(one.clone()),
         _ => Err(Failure::new(
             USAGE,
-            "give one folder, not several or URLs. Further machines join with the token: see docs/minio-mode.md",
+            "give one folder, not several or URLs. Further machines join with the token: see docs/guides/minio-mode.md",
         )),
     }
 }

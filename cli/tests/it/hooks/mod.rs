@@ -30,7 +30,7 @@ fn start(nodes: usize) -> Cluster {
     cluster
 }
 
-/// A receiver's view of the files. It skips changes that it has already seen, as docs/hooks.md advises.
+/// A receiver's view of the files. It skips changes that it has already seen, as docs/guides/hooks.md advises.
 #[derive(Default)]
 struct LocalCopy {
     files: BTreeMap<String, u64>,

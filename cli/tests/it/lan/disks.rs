@@ -1,4 +1,4 @@
-//! Machines with several disks, as docs/disks.md describes them.
+//! Machines with several disks, as docs/operations/disks.md describes them.
 
 use std::fs;
 

@@ -11,7 +11,7 @@ use crate::cluster::wait_lasting;
 use crate::program::PROGRAM;
 
 const PROXY: Host = Host(5);
-const EXAMPLE: &str = include_str!("../../../../docs/nginx.conf");
+const EXAMPLE: &str = include_str!("../../../../docs/operations/nginx.conf");
 
 /// People are invited, sign in, and use files, topics and S3 through nginx. The third of its machines is down.
 #[test]

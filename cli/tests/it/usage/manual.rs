@@ -59,9 +59,11 @@ fn examples_can_be_repeated() {
     let pages = tempfile::tempdir().unwrap();
     run(&["man", pages.path().to_str().unwrap()]).ok();
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let files = [pages.path(), &root.join("docs"), &root].map(|dir| std::fs::read_dir(dir).unwrap());
+    let sections = std::fs::read_dir(root.join("docs")).unwrap().map(|entry| entry.unwrap().path());
+    let folders = sections.filter(|path| path.is_dir()).chain([pages.path().to_owned(), root]);
+    let files = folders.map(|folder| std::fs::read_dir(folder).unwrap());
     let mut examples = Vec::new();
-    for file in files.into_iter().flatten().map(|entry| entry.unwrap().path()) {
+    for file in files.flatten().map(|entry| entry.unwrap().path()) {
         let (begin, end) = match file.extension().and_then(|extension| extension.to_str()) {
             Some("1") => (".nf\n", ".fi\n"),
             Some("md") => ("```sh\n", "```"),

@@ -14,10 +14,10 @@ fn refusals() {
     }
     fs::write(dir.path().join("full/photos/env"), "MINIO_KMS_KES_ENDPOINT=x").unwrap();
     for (command, variables, code, cause) in [
-        ("server old", "", 6, "docs/from-minio.md"),
-        ("up --new --dir old", "", 6, "docs/from-minio.md"),
-        ("node --dir old/inner", "", 6, "docs/from-minio.md"),
-        ("dev --dir old", "", 6, "docs/from-minio.md"),
+        ("server old", "", 6, "docs/guides/from-minio.md"),
+        ("up --new --dir old", "", 6, "docs/guides/from-minio.md"),
+        ("node --dir old/inner", "", 6, "docs/guides/from-minio.md"),
+        ("dev --dir old", "", 6, "docs/guides/from-minio.md"),
         ("server full", "", 6, "photos has files"),
         ("server", "", 2, "give a folder"),
         ("server new other", "", 2, "one folder"),

@@ -12,9 +12,9 @@ use tokio::net::{TcpListener, TcpStream};
 use crate::open;
 use crate::server::{Server, free_port, wait};
 
-/// The command from docs/clusters.md that creates a user, with this password.
+/// The command from docs/guides/clusters.md that creates a user, with this password.
 fn documented_user(password: &str) -> String {
-    let docs = include_str!("../../../../docs/clusters.md");
+    let docs = include_str!("../../../../docs/guides/clusters.md");
     let (_, command) = docs.split_once("ACL SETUSER ").unwrap();
     let (command, _) = command.split_once("```").unwrap();
     assert!(command.contains(">PASSWORD"));

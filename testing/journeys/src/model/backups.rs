@@ -1,4 +1,4 @@
-//! Two disks, of which one is plugged in, and the job that writes to it (docs/backup.md).
+//! Two disks, of which one is plugged in, and the job that writes to it (docs/operations/backup.md).
 
 use std::rc::Rc;
 

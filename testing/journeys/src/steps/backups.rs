@@ -1,4 +1,4 @@
-//! What an operator does with backups, by docs/backup.md.
+//! What an operator does with backups, by docs/operations/backup.md.
 
 use anyhow::Result;
 

@@ -227,7 +227,7 @@ fn inject(
     })
 }
 
-/// Fails if a limit is exceeded: those of `docs/guarantees.md`, and [`table::MAX_LEADER_EXIT_PAUSE_MS`].
+/// Fails if a limit is exceeded: those of `docs/reference/guarantees.md`, and [`table::MAX_LEADER_EXIT_PAUSE_MS`].
 pub fn judge(costs: &[Cost]) -> anyhow::Result<()> {
     let mut missed = Vec::new();
     for row in table::rows(costs) {

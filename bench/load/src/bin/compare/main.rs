@@ -7,7 +7,7 @@
 //! - [`measure`]: measures one system at one kind of work; [`folder`]: measures the copying of a folder; [`cached`]: keeps
 //!   the stored files in the page cache
 //! - [`rounds`]: measures all systems at everything, in turn
-//! - [`table`], [`page`], [`machine`]: what docs/benchmarks.md shows of the results
+//! - [`table`], [`page`], [`machine`]: what docs/design/benchmarks.md shows of the results
 
 mod cached;
 mod folder;
@@ -62,7 +62,7 @@ struct Arguments {
     /// A tenth of the files
     #[arg(long)]
     quick: bool,
-    /// Print the results, and leave docs/benchmarks.md as it is
+    /// Print the results, and leave docs/design/benchmarks.md as it is
     #[arg(long)]
     print: bool,
     /// The files are in memory, and so the results go to another part of the page

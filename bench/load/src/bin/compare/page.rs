@@ -1,4 +1,4 @@
-//! Writes the results into docs/benchmarks.md. The text around them stays.
+//! Writes the results into docs/design/benchmarks.md. The text around them stays.
 
 use std::fs;
 
@@ -9,7 +9,7 @@ use crate::table::table;
 use crate::{Arguments, machine};
 
 /// The page, from the root of the checkout.
-const PAGE: &str = "docs/benchmarks.md";
+const PAGE: &str = "docs/design/benchmarks.md";
 const END: &str = "<!-- to here -->\n";
 
 /// A part of the page, which is written as a whole.

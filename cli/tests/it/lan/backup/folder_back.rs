@@ -1,4 +1,4 @@
-//! One folder of a mount comes back from a backup, as docs/backup.md describes it.
+//! One folder of a mount comes back from a backup, as docs/operations/backup.md describes it.
 
 use gossamer_testbed::{Need, lacks};
 

@@ -1,4 +1,4 @@
-//! Backups as docs/backup.md describes them, up to the loss of all machines.
+//! Backups as docs/operations/backup.md describes them, up to the loss of all machines.
 
 mod folder_back;
 mod health;
@@ -20,7 +20,7 @@ use crate::cluster::wait;
 use crate::content;
 use crate::program::CommandResult;
 
-const FORMAT: &str = include_str!("../../../../../docs/backup-format.md");
+const FORMAT: &str = include_str!("../../../../../docs/reference/backup-format.md");
 const MACHINES: [&str; 3] = ["h1", "h2", "h3"];
 
 fn path(lab: &Lab, host: &str, name: &str) -> String {

@@ -108,8 +108,8 @@ fn strange_things() {
     let first = &world.known(0)[0]["cluster_id"];
     assert_eq!(&ping["clusters"][1]["cluster_id"], first, "the first alpha is unharmed");
 
-    // The permissions listed in docs/clusters.md are sufficient.
-    let acl = include_str!("../../../../../docs/clusters.md")
+    // The permissions listed in docs/guides/clusters.md are sufficient.
+    let acl = include_str!("../../../../../docs/guides/clusters.md")
         .split("ACL SETUSER gossamer on >PASSWORD ")
         .nth(1)
         .unwrap();
