@@ -33,7 +33,7 @@ pub(crate) fn versions(arguments: &Arguments) -> Result<String> {
     let mut versions = vec![if arguments.is_self_comparison() {
         format!("{program} with a token, chunks {}", arguments.chunks)
     } else {
-        format!("Gossamer {}", output(Command::new("git").args(["describe", "--always", "--dirty"]))?)
+        output(Command::new(&arguments.program).arg("--version"))?
     }];
     versions.extend(arguments.other.iter().map(|other| format!("the other build: {}", other.display())));
     for peer in System::PEERS.into_iter().filter(|peer| arguments.names(*peer)) {
