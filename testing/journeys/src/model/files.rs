@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::Content;
 
-/// docs/guides/undo.md: after ten quick rewrites, a file keeps only one version a minute, and its previous one.
+/// docs/reference/undo.md: after ten quick rewrites, a file keeps only one version a minute, and its previous one.
 const REWRITES_RETAINED: usize = 10;
 /// A mount may store a file when it is made or truncated, halfway, and at the end.
 const REWRITES_PER_MOUNTED_SAVE: usize = 3;

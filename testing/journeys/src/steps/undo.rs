@@ -1,4 +1,4 @@
-//! Moments, snapshots, and the table of `gossamer undo` in docs/guides/undo.md.
+//! Moments, snapshots, and the table of `gossamer undo` in docs/reference/undo.md.
 
 use anyhow::Result;
 
