@@ -14,7 +14,7 @@ use gossamer_world::World;
 use tokio::sync::watch;
 
 use crate::identity::Member;
-use crate::raft::Compaction;
+use crate::raft::{Compaction, Timing};
 use crate::storage::disks::{self, DiskFiles};
 use crate::storage::extents::Provision;
 use crate::storage::open;
@@ -55,6 +55,8 @@ pub struct Config {
     pub expire_every: Duration,
     /// When the log is compacted.
     pub compaction: Compaction,
+    /// Raft's heartbeats and election timeouts.
+    pub timing: Timing,
     /// Disk space kept for log, catalogue and deletes, bytes.
     pub reserve_bytes: u64,
     /// Zone and space for the content of large files, and whether the node is an arbiter.
@@ -102,6 +104,7 @@ impl Config {
             collect_every: Duration::from_secs(600),
             expire_every: Duration::from_secs(120),
             compaction: Compaction::default(),
+            timing: Timing::default(),
             reserve_bytes: limits::RESERVE_BYTES,
             provision: Provision::default(),
             segment_bytes: limits::SEGMENT_BYTES,

@@ -5,6 +5,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use gossamer_cluster_node::raft::Timing;
 use gossamer_proto::address::{AddressError, Listen};
 use gossamer_proto::certificate::Certificate;
 use gossamer_proto::token::Token;
@@ -165,4 +166,6 @@ pub struct Tuning {
     pub children: Option<u32>,
     /// How many replicas the node sends the log to when it leads.
     pub leaders_replicas: Option<usize>,
+    /// Raft's heartbeats and election timeouts.
+    pub timing: Timing,
 }

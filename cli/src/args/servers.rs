@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, Subcommand};
+use gossamer_machine::config::Timing;
 use gossamer_proto::address::{self, Listen};
 use gossamer_proto::typed::{is_blank, is_quote};
 
@@ -254,6 +255,13 @@ pub(crate) struct Tuning {
     /// How many replicas this node sends the log to when it leads; default 16
     #[arg(long, value_name = "N", help_heading = TUNING_HEADING, hide = true, value_parser = clap::value_parser!(u32).range(2..=256))]
     pub(crate) leaders_replicas: Option<u32>,
+    /// Raft's longest election timeout; default 250ms
+    #[arg(long, env = "GOSSAMER_ELECTION_TIMEOUT", value_name = "TIME", help_heading = TUNING_HEADING, hide = true, value_parser = parse_timing)]
+    pub(crate) election_timeout: Option<Timing>,
+}
+
+fn parse_timing(typed: &str) -> Result<Timing, String> {
+    Timing::with_election_timeout(number::duration(typed)?).map_err(|error| error.to_string())
 }
 
 #[derive(Args, Debug)]

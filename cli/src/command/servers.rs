@@ -83,5 +83,6 @@ pub(super) fn tuning(typed: &args::Tuning) -> Tuning {
         keep_entries: typed.keep_entries,
         children: typed.children,
         leaders_replicas: typed.leaders_replicas.map(|replicas| replicas as usize),
+        timing: typed.election_timeout.unwrap_or_default(),
     }
 }

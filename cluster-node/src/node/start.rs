@@ -63,6 +63,7 @@ impl Node {
             chunks: storage.chunks.clone(),
             peers: peers.clone(),
             compaction: config.compaction,
+            timing: config.timing,
             witness: config.witness.clone(),
         })
         .await?;

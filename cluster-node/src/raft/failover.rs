@@ -37,7 +37,7 @@ use crate::net::peers::Peers;
 const ELECTION_STAGGER: Duration = Duration::from_millis(30);
 /// Pause before a voter asks for votes again. If the first election is still going on, another one would only delay it.
 const ELECTION_RETRY_PAUSE: Duration = Duration::from_millis(60);
-/// For how long a voter asks for votes. After that, openraft's own timeout has expired.
+/// For how long a voter asks for votes. After that, openraft's own timeout takes over.
 const ELECTION_TIME: Duration = Duration::from_millis(240);
 /// Pause before a voter connects to the leader's port again: a process that ends may accept connections for some milliseconds after it has
 /// closed others.

@@ -22,6 +22,7 @@ use super::store::compact::{self, Floor};
 use super::store::log_store::LogStore;
 use super::store::state_machine::StateMachine;
 use super::terms::Terms;
+use super::timing::Timing;
 use super::types::Raft;
 use super::view::{self, ViewChannels};
 use super::wire::network::Network;
@@ -60,6 +61,8 @@ pub struct Config {
     pub peers: Peers,
     /// The rules for cutting the log.
     pub compaction: Compaction,
+    /// Heartbeats and election timeouts.
+    pub timing: Timing,
     /// An observer that is told which entries are applied, and which leave the log.
     pub witness: Option<Arc<dyn Witness>>,
 }
@@ -92,13 +95,9 @@ pub enum StartError {
     Storage(String),
 }
 
-fn settings(cluster: &[u8], compaction: Compaction) -> Result<openraft::Config, StartError> {
+fn settings(cluster: &[u8], compaction: Compaction, timing: Timing) -> Result<openraft::Config, StartError> {
     let config = openraft::Config {
         cluster_name: hex(&cluster[..cluster.len().min(4)]),
-        heartbeat_interval: limits::HEARTBEAT_MS,
-        // A follower campaigns after the longest timeout plus a random one of this range.
-        election_timeout_min: limits::ELECTION_MIN_MS,
-        election_timeout_max: limits::ELECTION_MAX_MS,
         enable_pre_vote: Some(true),
         // With the default of 200 ms, every snapshot of more than a few MiB would start over without end.
         install_snapshot_timeout: limits::INSTALL_MS,
@@ -119,7 +118,7 @@ fn settings(cluster: &[u8], compaction: Compaction) -> Result<openraft::Config, 
         allow_log_reversion: Some(true),
         ..openraft::Config::default()
     };
-    config.validate().map_err(|error| StartError::Settings(error.to_string()))
+    timing.apply_to(config).validate().map_err(|error| StartError::Settings(error.to_string()))
 }
 
 /// The stores of a node before Raft starts.
@@ -166,9 +165,10 @@ pub async fn start(config: Config) -> Result<Handle, StartError> {
         chunks,
         peers,
         compaction,
+        timing,
         witness,
     } = config;
-    let settings = Arc::new(settings(&cluster, compaction)?);
+    let settings = Arc::new(settings(&cluster, compaction, timing)?);
     let unreadable = |error: std::io::Error| StartError::Storage(error.to_string());
     let (in_world, in_dir) = (world.clone(), dir.clone());
     let terms = Arc::new(world.blocking.run(move || Terms::open(&in_world, &in_dir, storage_id)).await);

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use gossamer_proto::limits::ELECTION_MAX_MS;
 use openraft::async_runtime::WatchReceiver;
 use openraft::metrics::RaftMetrics;
 use openraft::{Instant as _, ServerState};
@@ -47,10 +46,12 @@ pub struct View {
 }
 
 /// How long a leader may lead without being acknowledged by a quorum: after that, another may have replaced it.
-const LEADER_LEASE: Duration = Duration::from_millis(ELECTION_MAX_MS);
+fn get_lease(raft: &Raft) -> Duration {
+    Duration::from_millis(raft.config().election_timeout_max)
+}
 
 /// Returns until when this node may consider itself the leader, as far as is known now. None if it does not lead.
-fn leads_until(metrics: &RaftMetrics<Types>) -> Option<Instant> {
+fn leads_until(metrics: &RaftMetrics<Types>, lease: Duration) -> Option<Instant> {
     let own = metrics.vote.committed && metrics.vote.leader_id.node_id == metrics.id;
     if metrics.state != ServerState::Leader || !own {
         return None;
@@ -58,19 +59,19 @@ fn leads_until(metrics: &RaftMetrics<Types>) -> Option<Instant> {
     let configs = metrics.membership_config.membership().get_joint_config();
     if configs.iter().all(|voters| voters.iter().eq([&metrics.id])) {
         // This node alone is the quorum, so no other node acknowledges it.
-        return Some(Instant::now() + LEADER_LEASE);
+        return Some(Instant::now() + lease);
     }
     // openraft's instants give only their age.
-    metrics.last_quorum_acked.map(|acked| Instant::now() + LEADER_LEASE.saturating_sub(acked.elapsed()))
+    metrics.last_quorum_acked.map(|acked| Instant::now() + lease.saturating_sub(acked.elapsed()))
 }
 
 impl View {
     /// Copies everything from the metrics except the members.
-    fn follow(&mut self, metrics: &RaftMetrics<Types>, upstream: Option<u64>) {
+    fn follow(&mut self, metrics: &RaftMetrics<Types>, upstream: Option<u64>, lease: Duration) {
         self.id = metrics.id;
         self.term = metrics.current_term;
         self.leader = metrics.current_leader;
-        self.leading = leads_until(metrics).is_some_and(|until| until > Instant::now());
+        self.leading = leads_until(metrics, lease).is_some_and(|until| until > Instant::now());
         self.last_log_index = metrics.last_log_index;
         self.applied = metrics.last_applied.map(to_position);
         // A node's id is the index of the entry that admitted it.
@@ -103,7 +104,7 @@ pub(super) fn current(raft: &Raft) -> View {
     let (metrics, mut view) = (raft.metrics(), View::default());
     let now = metrics.borrow_watched();
     view.set_members(&now);
-    view.follow(&now, None);
+    view.follow(&now, None, get_lease(raft));
     view
 }
 
@@ -121,6 +122,7 @@ pub(super) struct ViewChannels {
 pub(super) async fn follow(raft: Raft, channels: ViewChannels, witness: Option<Arc<dyn Witness>>) {
     let ViewChannels { mut upstream, view: sender, applied, ended: _ended } = channels;
     let mut metrics = raft.metrics();
+    let lease = get_lease(&raft);
     // This handle would keep the channel open.
     drop(raft);
     let (mut next, mut known_members) = (View::default(), None);
@@ -134,8 +136,8 @@ pub(super) async fn follow(raft: Raft, channels: ViewChannels, witness: Option<A
             if known_members.replace(members(&now)) != Some(members(&now)) {
                 next.set_members(&now);
             }
-            next.follow(&now, *upstream.borrow_and_update());
-            leads_until(&now)
+            next.follow(&now, *upstream.borrow_and_update(), lease);
+            leads_until(&now, lease)
         };
         let leading = next.leading;
         if let Some(witness) = &witness {

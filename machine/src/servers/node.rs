@@ -106,4 +106,5 @@ fn tune(config: &mut NodeConfig, tuning: &Tuning) {
     config.compaction.keep = tuning.keep_entries.unwrap_or(config.compaction.keep);
     config.children = tuning.children.unwrap_or(config.children);
     config.leaders_replicas = tuning.leaders_replicas.unwrap_or(config.leaders_replicas);
+    config.timing = tuning.timing;
 }

@@ -126,6 +126,7 @@ impl Node {
             chunks: chunks.clone(),
             peers: peers.clone(),
             compaction,
+            timing: raft::Timing::default(),
             witness: None,
         };
         let raft = Box::pin(raft::start(config)).await.unwrap();
