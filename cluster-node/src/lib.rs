@@ -2,6 +2,7 @@
 //!
 //! # Layout
 //! - [`node`]: starts and stops the node; [`config`], [`enter`]: its settings, and how it joins a cluster
+//! - `context`: the handles that its tasks share
 //! - [`steal`]: its sessions with the queue servers, from which it gets all its work
 //! - [`write`](mod@write): a write on the leader: ticket, receive, forward, seal, commit
 //! - [`read`]: a read on any node: claim, barrier, serve
@@ -34,6 +35,7 @@ pub mod access;
 pub mod agreement;
 pub mod backup;
 pub mod config;
+mod context;
 pub mod data;
 pub mod disk;
 pub mod enter;

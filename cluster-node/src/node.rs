@@ -13,41 +13,30 @@ mod start;
 
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
 
 use bytes::Bytes;
 use gossamer_proto::channel::Channels;
 use gossamer_proto::limits;
 use gossamer_proto::listener::Bound;
 use gossamer_proto::standing::Standing;
-use gossamer_proto::trust::Guests;
 use gossamer_world::network::BoxFuture;
 use gossamer_world::pending::PendingCalls;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::access::MemberStatus;
-use crate::agreement::Agreement;
-use crate::agreement::others::Others;
 use crate::barred::{Barred, State};
 use crate::config::Config;
-use crate::data::ticket::Tickets;
-use crate::disk::DiskMonitor;
+use crate::context::NodeContext;
 use crate::enter::AdmissionClient;
 use crate::enter::recall::VoterMemory;
-use crate::fetch::Holders;
 use crate::folder::{Folder, FolderError};
 use crate::identity::Member;
-use crate::lead::succession::Succession;
 use crate::neighbours::Neighbours;
 use crate::net::own_address::OwnAddress;
-use crate::net::peers::Peers;
-use crate::net::reported_queues::ReportedQueues;
 use crate::report::Reporter;
-use crate::spread::Spread;
 use crate::storage::open::{self, Storage};
 use crate::storage::scrub;
-use crate::tree::Tree;
 use crate::{raft, write};
 use barred_node::{BarredNode, RunEnd, suspend};
 pub use error::RunError;
@@ -222,30 +211,12 @@ async fn close(config: &Config, storage: Storage, dir: &Path) -> Result<(), RunE
 
 /// Everything that runs in a started node.
 struct Node {
-    config: Config,
+    context: Arc<NodeContext>,
     storage: Storage,
-    member: Member,
-    channels: Channels,
-    peers: Peers,
-    holders: Arc<Holders>,
-    spread: Arc<Spread>,
-    reported: ReportedQueues,
-    agreement: Agreement,
-    others: Others,
-    raft: raft::Handle,
-    proposer: raft::Proposer,
     write: write::Handle,
-    tickets: Arc<Tickets>,
-    served: Arc<AtomicU64>,
-    led: Arc<AtomicU64>,
     reporter: Reporter,
-    disk: DiskMonitor,
-    succession: Succession,
     scrub: scrub::Scrub,
-    guests: Guests,
     neighbours: Neighbours,
-    tree: Tree,
-    own_address: OwnAddress,
     admission: AdmissionClient,
     detector: SetBackDetector,
     /// This node's membership according to the log.
@@ -256,14 +227,13 @@ struct Node {
 
 impl Node {
     async fn end_raft(&self) {
-        if tokio::time::timeout(limits::STOP, self.raft.shutdown()).await.is_err() {
+        if tokio::time::timeout(limits::STOP, self.context.raft.shutdown()).await.is_err() {
             tracing::warn!("raft did not end within {:?}", limits::STOP);
         }
     }
 
     async fn close(self, dir: &Path) -> Result<(), RunError> {
-        let Node { config, storage, .. } = self;
-        close(&config, storage, dir).await
+        close(&self.context.config, self.storage, dir).await
     }
 }
 

@@ -5,88 +5,46 @@
 //! - Run, vote and confirmed entry are on the disk before they are reported, and only grow. Others remember them. If a folder holds less
 //!   than that at a later start, it was set back.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bytes::Bytes;
 use gossamer_broker::Broker;
 use gossamer_proto::health::reported_alerts;
 use gossamer_proto::known_voters::vote_order;
 use gossamer_proto::level;
 use gossamer_proto::limits::{BEAT, SILENCE};
 use gossamer_proto::setting::Setting;
-use gossamer_proto::v1::{BackupProgress, Backups, ClosedPort, HistoryReport, NodeReport, Role};
-use gossamer_world::World;
+use gossamer_proto::v1::{Backups, ClosedPort, HistoryReport, NodeReport, Role};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::access::renews_token;
-use crate::agreement::Agreement;
-use crate::agreement::others::Others;
-use crate::disk::DiskStatus;
-use crate::exposure;
-use crate::net::own_address::OwnAddress;
-use crate::net::peers::Peers;
-use crate::net::reported_queues::ReportedQueues;
-use crate::raft::{self, View};
+use crate::context::NodeContext;
+use crate::raft::View;
+use crate::storage::catalogue::FOUNDER;
 use crate::storage::catalogue::nodes::Nodes;
 use crate::storage::catalogue::past::Reach;
-use crate::storage::catalogue::{Catalogue, FOUNDER};
 use crate::storage::disks::Disks;
-use crate::storage::extents::Chunks;
 use crate::storage::position::Position;
 use crate::storage::scrub;
-use crate::tree::Tree;
 
 /// Where a report's figures come from.
-#[derive(Clone)]
-pub struct Sources {
-    /// Clock and blocking calls.
-    pub world: World,
-    /// What is known of the disk.
-    pub disk: watch::Receiver<DiskStatus>,
+struct Sources {
+    node: Arc<NodeContext>,
     /// What does not change while the process lives: pid, version, storage id, run, name of the machine.
-    pub fixed: NodeReport,
-    /// The addresses of this node.
-    pub own_address: OwnAddress,
-    /// Raft's state.
-    pub view: watch::Receiver<View>,
-    /// Tells a leader which nodes are silent, and gives the saved vote and the confirmed entry.
-    pub raft: raft::Handle,
-    /// Files and applied index.
-    pub catalogue: Arc<Catalogue>,
-    /// Missing chunks and stored bytes.
-    pub chunks: Arc<Chunks>,
+    fixed: NodeReport,
     /// The state of each disk.
-    pub disks: Arc<Disks>,
-    /// This node's share of the bulk chunks.
-    pub spread: Arc<crate::spread::Spread>,
-    /// Number of tasks of the read queue that this node has answered.
-    pub served: Arc<AtomicU64>,
-    /// Number of tasks of the leader queue that this node has answered.
-    pub led: Arc<AtomicU64>,
-    /// What this machine serves to third-party clients.
-    pub services: Option<(exposure::Link, exposure::Reader)>,
+    disks: Arc<Disks>,
     /// Progress of scrubbing.
-    pub scrub: Arc<scrub::Progress>,
-    /// This node's place in the tree.
-    pub tree: Tree,
-    /// Counts the bytes that were received and sent.
-    pub peers: Peers,
-    /// The level to which this node agrees.
-    pub agreement: Agreement,
-    /// Which level the queue servers know.
-    pub others: Others,
-    /// The queue servers that nodes have reported. Those of removed nodes are dropped here.
-    pub reported: ReportedQueues,
-    /// The MQTT broker of this machine, if it has one.
-    pub broker: Option<Broker>,
-    /// The backup jobs, with the progress of those that this machine runs.
-    pub backup_progress: watch::Receiver<BTreeMap<Bytes, Option<BackupProgress>>>,
+    scrub: Arc<scrub::Progress>,
+    /// Number of tasks of the read queue that this node has answered.
+    served: AtomicU64,
+    /// Number of tasks of the leader queue that this node has answered.
+    led: AtomicU64,
 }
 
 /// The report names a leader only if this node has heard from it within this time. A leader sends at least five heartbeats in this time.
@@ -128,11 +86,23 @@ struct ReporterState {
 }
 
 impl Reporter {
-    /// Makes the first report. Blocking.
-    pub fn new(sources: Sources) -> Self {
-        let under = sources.view.borrow().membership_at;
+    /// Makes the first report. `fixed` has what does not change while the process lives. Blocking.
+    pub(crate) fn new(
+        node: Arc<NodeContext>,
+        fixed: NodeReport,
+        disks: Arc<Disks>,
+        scrub: Arc<scrub::Progress>,
+    ) -> Self {
+        let sources =
+            Sources { node, fixed, disks, scrub, served: AtomicU64::new(0), led: AtomicU64::new(0) };
+        let under = sources.node.view.borrow().membership_at;
         // If the members cannot be read, the first report has none.
-        let members = sources.catalogue.nodes().map(|nodes| sources.learn(&nodes)).unwrap_or_default();
+        let members = sources
+            .node
+            .catalogue
+            .nodes()
+            .map(|nodes| learn_members(&sources.node, &nodes))
+            .unwrap_or_default();
         let cached = CachedValues { members, under, ..CachedValues::default() };
         let latest = watch::Sender::new(sources.report(&NodeReport::default(), &cached));
         let state = Mutex::new(ReporterState { cached, at: Instant::now() });
@@ -156,6 +126,21 @@ impl Reporter {
         if state.at.elapsed() >= MAX_REPORT_AGE {
             self.make(state);
         }
+    }
+
+    /// Counts reads that this node has answered.
+    pub(crate) fn count_reads(&self, reads: usize) {
+        self.0.sources.served.fetch_add(reads as u64, Ordering::Relaxed);
+    }
+
+    /// Counts tasks of the leader queue that this node has answered. A `PutMany` counts once for each put.
+    pub(crate) fn count_leader_tasks(&self, tasks: usize) {
+        self.0.sources.led.fetch_add(tasks as u64, Ordering::Relaxed);
+    }
+
+    /// The number of tasks of the leader queue that this node has answered.
+    pub(crate) fn leader_tasks(&self) -> u64 {
+        self.0.sources.led.load(Ordering::Relaxed)
     }
 
     /// Sets the data ports of other nodes that the next reports name as closed.
@@ -191,26 +176,27 @@ impl Reporter {
     }
 }
 
-impl Sources {
-    /// Returns the ids of the members, and forgets what removed nodes have reported.
-    fn learn(&self, nodes: &Nodes) -> BTreeSet<u64> {
-        self.reported.forget(&nodes.retired.keys().copied().collect());
-        nodes.members.iter().map(|member| member.id).collect()
-    }
+/// Returns the ids of the members, and forgets what removed nodes have reported.
+fn learn_members(node: &NodeContext, nodes: &Nodes) -> BTreeSet<u64> {
+    node.reported.forget(&nodes.retired.keys().copied().collect());
+    nodes.members.iter().map(|member| member.id).collect()
+}
 
+impl Sources {
     fn members(&self) -> PendingRead<Members> {
-        let sources = self.clone();
+        let node = self.node.clone();
         Box::pin(async move {
-            let under = sources.view.borrow().membership_at;
-            let nodes = Nodes::of(&sources.catalogue, sources.world.blocking).await;
-            (under, nodes.map(|nodes| sources.learn(&nodes)).unwrap_or_default())
+            let under = node.view.borrow().membership_at;
+            let nodes = Nodes::of(&node.catalogue, node.world.blocking).await;
+            (under, nodes.map(|nodes| learn_members(&node, &nodes)).unwrap_or_default())
         })
     }
 
     /// The present report. If the node has moved since the report `before`, `moves` is one higher.
     fn report(&self, before: &NodeReport, cached: &CachedValues) -> NodeReport {
-        let mut view = self.view.borrow().clone();
-        let disk = self.disk.borrow().clone();
+        let node = &self.node;
+        let mut view = node.view.borrow().clone();
+        let disk = node.disk.status().borrow().clone();
         // Raft shows the next leader only once that is saved on the disk.
         view.leader.take_if(|leader| *leader == view.id && !view.leading && disk.hangs());
         let role = if view.leader == Some(view.id) {
@@ -222,19 +208,19 @@ impl Sources {
         } else {
             Role::Joining
         };
-        let (control_addr, data_addr) = (self.own_address.control(), self.own_address.data());
-        let queue_servers = self.own_address.queue_servers();
-        let level = self.catalogue.level();
-        let agrees = level::in_message(self.agreement.agrees(level));
+        let (control_addr, data_addr) = (node.own_address.control(), node.own_address.data());
+        let queue_servers = node.own_address.queue_servers();
+        let level = node.catalogue.level();
+        let agrees = level::in_message(node.agreement.agrees(level));
         // Until the first rise writes it into the log, only the founder knows its program.
-        let is_founding = level == level::FIRST && view.id == FOUNDER && self.agreement.is_first_program();
-        let founded_at = if is_founding { self.fixed.knows } else { self.catalogue.founded_at() };
+        let is_founding = level == level::FIRST && view.id == FOUNDER && node.agreement.is_first_program();
+        let founded_at = if is_founding { self.fixed.knows } else { node.catalogue.founded_at() };
         // Everything that the directory says about a node.
         let moved = agrees != before.agrees
             || control_addr != before.control_addr
             || data_addr != before.data_addr
             || queue_servers != before.queue_servers;
-        let (parent, depth) = self.tree.standing();
+        let (parent, depth) = node.tree.standing();
         // Only voters report this list. It is as long as the cluster, so from all nodes it would be most of the traffic to queue servers.
         let further = match view.voters.contains(&view.id) {
             true if cached.under == view.membership_at => {
@@ -247,18 +233,19 @@ impl Sources {
         };
         let heard = if view.leading { self.heard(&view) } else { Vec::new() };
         let older_queue_servers =
-            if view.leading { self.others.older_queue_servers(agrees) } else { Vec::new() };
-        let counts = self.broker.as_ref().map(Broker::counts).unwrap_or_default();
+            if view.leading { node.others.older_queue_servers(agrees) } else { Vec::new() };
+        let counts = node.config.broker.as_ref().map(Broker::counts).unwrap_or_default();
         let host = control_addr.rsplit_once(':').map_or("", |(host, _)| host);
-        let mqtt_addr = self.broker.as_ref().and_then(|broker| broker.address(host)).unwrap_or_default();
-        let access = self.catalogue.access();
+        let mqtt_addr =
+            node.config.broker.as_ref().and_then(|broker| broker.address(host)).unwrap_or_default();
+        let access = node.catalogue.access();
         let has_rows = access.is_some();
-        let jobs = self.backup_progress.borrow().clone();
+        let jobs = node.config.backup.progress.borrow().clone();
         let backups =
             access.as_ref().filter(|_| view.voters.contains(&view.id)).map(|access| access.backups.clone());
-        let outlook = self.chunks.outlook();
-        let (healing, scrub) = (self.chunks.healing(), self.scrub.standing());
-        let (vote, confirmed) = (self.raft.saved_vote(), self.raft.confirmed());
+        let outlook = node.chunks.outlook();
+        let (healing, scrub) = (node.chunks.healing(), self.scrub.standing());
+        let (vote, confirmed) = (node.raft.saved_vote(), node.raft.confirmed());
         debug_assert!(before.vote.as_ref().map(vote_order) <= vote.as_ref().map(vote_order));
         debug_assert!(before.confirmed.map(Position::from) <= confirmed);
         NodeReport {
@@ -275,20 +262,20 @@ impl Sources {
             joint: view.configs.len() > 1,
             voters: view.voters,
             replicas: view.replicas,
-            missing_chunks: self.chunks.missing_count(),
-            stored_bytes: self.chunks.stored_bytes(),
+            missing_chunks: node.chunks.missing_count(),
+            stored_bytes: node.chunks.stored_bytes(),
             chunk_disks: self.disks.reports(),
             freeing_bytes: outlook.freeing_bytes,
-            needs_collect: outlook.needs_collect || self.chunks.bulk_space().needs_collect,
-            share: (has_rows && level >= level::PLACEMENT).then(|| self.spread.share()),
-            spread: self.spread.summary().filter(|_| view.leading),
-            releasable_bytes: self.chunks.releasable_bytes(),
-            lacking_bytes: self.chunks.shortfall().lacking_bytes,
+            needs_collect: outlook.needs_collect || node.chunks.bulk_space().needs_collect,
+            share: (has_rows && level >= level::PLACEMENT).then(|| node.spread.share()),
+            spread: node.spread.summary().filter(|_| view.leading),
+            releasable_bytes: node.chunks.releasable_bytes(),
+            lacking_bytes: node.chunks.shortfall().lacking_bytes,
             history: (has_rows && level >= level::HISTORY).then(|| self.history(cached.reach)),
             reads_served: self.served.load(Ordering::Relaxed),
             writes_served: self.led.load(Ordering::Relaxed),
-            files: self.catalogue.file_count(),
-            voter_target: self.catalogue.setting(Setting::Voters),
+            files: node.catalogue.file_count(),
+            voter_target: node.catalogue.setting(Setting::Voters),
             disk_free_bytes: disk.space.free,
             disk_total_bytes: disk.space.total,
             disk_waiting_ms: disk.waiting.as_millis() as u64,
@@ -296,7 +283,7 @@ impl Sources {
             reserve_bytes: disk.reserve_bytes,
             disk_cause: disk.cause.into(),
             disk_error: disk.error.unwrap_or_default(),
-            unix_ms: self.world.clock.unix_ms(),
+            unix_ms: node.world.clock.unix_ms(),
             missing_bytes: healing.missing_bytes,
             fetched_chunks: healing.fetched,
             fetched_bytes: healing.fetched_bytes,
@@ -307,12 +294,12 @@ impl Sources {
             scrub_total_bytes: scrub.total_bytes,
             scrub_begun_ms: scrub.begun_ms,
             scrub_finished_ms: scrub.finished_ms,
-            scrub_every_ms: self.catalogue.setting(Setting::ScrubEvery),
+            scrub_every_ms: node.catalogue.setting(Setting::ScrubEvery),
             parent,
             depth,
-            capacity: self.tree.capacity(),
-            received_bytes: self.peers.received_bytes(),
-            sent_bytes: self.peers.sent_bytes(),
+            capacity: node.tree.capacity(),
+            received_bytes: node.peers.received_bytes(),
+            sent_bytes: node.peers.sent_bytes(),
             further,
             queue_servers,
             heard,
@@ -320,44 +307,46 @@ impl Sources {
             confirmed: confirmed.map(Into::into),
             level: level::in_message(level),
             agrees,
-            holds_level: self.agreement.holds(),
+            holds_level: node.agreement.holds(),
             token_exposed: self.has_exposed_token(),
             roots_exposed: access.as_ref().is_some_and(|access| access.authorities.is_exposed),
             roots_waiting: access.is_some_and(|access| !access.authorities.next.is_empty()),
-            services: self.services.as_ref().map(|(link, reader)| link.services(reader)),
-            first_program: self.agreement.is_first_program(),
+            services: node.config.exposure.as_ref().map(|link| link.services(&node.exposure)),
+            first_program: node.agreement.is_first_program(),
             founded_at: level::in_message(founded_at),
             older_queue_servers,
-            alerts: reported_alerts(&self.world.alerts),
+            alerts: reported_alerts(&node.world.alerts),
             closed_ports: cached.closed_ports.clone(),
             backups: backups.filter(|backups| *backups != Backups::default()),
             backup_progress: jobs.values().flatten().cloned().collect(),
             lacked_backups: jobs.into_iter().filter(|(_, own)| own.is_none()).map(|(id, _)| id).collect(),
             mqtt_addr,
-            relays: self.broker.as_ref().map(Broker::relays).unwrap_or_default(),
+            relays: node.config.broker.as_ref().map(Broker::relays).unwrap_or_default(),
             mqtt_clients: counts.clients,
             mqtt_messages: counts.published + counts.delivered,
             ..self.fixed.clone()
         }
     }
-}
 
-impl Sources {
     fn reach(&self) -> PendingRead<Option<Reach>> {
         let (catalogue, blocking, now_ms) =
-            (self.catalogue.clone(), self.world.blocking, self.world.clock.unix_ms());
+            (self.node.catalogue.clone(), self.node.world.blocking, self.node.world.clock.unix_ms());
         Box::pin(async move { blocking.run(move || catalogue.reach(now_ms).ok()).await })
     }
 
     fn history(&self, reach: Reach) -> HistoryReport {
         let Reach { horizon_ms, undo_buckets, shortened_buckets, shortened_to_ms } = reach;
-        let keep_ms = self.catalogue.setting(Setting::Keep);
-        let kept_since_ms = self.world.clock.unix_ms().saturating_sub(keep_ms).max(horizon_ms);
+        let keep_ms = self.node.catalogue.setting(Setting::Keep);
+        let kept_since_ms = self.node.world.clock.unix_ms().saturating_sub(keep_ms).max(horizon_ms);
         HistoryReport {
-            retained: Some(self.catalogue.retained()),
+            retained: Some(self.node.catalogue.retained()),
             keep_ms,
-            begins_ms: self.catalogue.history_begins_ms().map_or(0, |first_ms| first_ms.max(kept_since_ms)),
-            snapshots: self.catalogue.snapshot_count(),
+            begins_ms: self
+                .node
+                .catalogue
+                .history_begins_ms()
+                .map_or(0, |first_ms| first_ms.max(kept_since_ms)),
+            snapshots: self.node.catalogue.snapshot_count(),
             undo_buckets,
             shortened_buckets,
             shortened_to_ms,
@@ -367,18 +356,18 @@ impl Sources {
     /// The leader, as long as this node hears from it. Raft goes on naming the last leader if there is no majority to elect another one.
     fn followed(&self, view: &View) -> Option<u64> {
         let is_heard =
-            |leader: &u64| *leader == view.id || self.peers.has_followed_within(LEADER_SILENCE_TIMEOUT);
+            |leader: &u64| *leader == view.id || self.node.peers.has_followed_within(LEADER_SILENCE_TIMEOUT);
         view.leader.filter(is_heard)
     }
 
     /// Whether a removed machine knows the token, and a person has to replace it.
     fn has_exposed_token(&self) -> bool {
-        let is_exposed = self.catalogue.access().is_some_and(|access| access.is_token_exposed());
-        is_exposed && !renews_token(&self.catalogue)
+        let is_exposed = self.node.catalogue.access().is_some_and(|access| access.is_token_exposed());
+        is_exposed && !renews_token(&self.node.catalogue)
     }
 
     fn heard(&self, view: &View) -> Vec<u64> {
-        let silent = self.raft.silent(SILENCE);
+        let silent = self.node.raft.silent(SILENCE);
         let others = view.voters.iter().chain(&view.replicas).filter(|id| **id != view.id);
         others.filter(|id| !silent.contains(id)).copied().collect()
     }
@@ -394,7 +383,7 @@ async fn take<T>(pending: &mut Option<PendingRead<T>>) -> Option<T> {
 /// Makes a report whenever Raft's state or the level changes, and follows the members, until shutdown.
 pub async fn run(reporter: Reporter, shutdown: CancellationToken) {
     let sources = &reporter.0.sources;
-    let (mut view, mut level) = (sources.view.clone(), sources.catalogue.access_changes());
+    let (mut view, mut level) = (sources.node.view.clone(), sources.node.catalogue.access_changes());
     let (mut members, mut reach) = (None, None);
     let mut polled_at = Instant::now();
     loop {

@@ -24,13 +24,10 @@ use tokio::runtime;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use crate::config::Config;
-use crate::net::peers::{Lane, Peers};
-use crate::raft;
+use crate::context::NodeContext;
+use crate::net::peers::Lane;
 use crate::rights;
-use crate::storage::catalogue::Catalogue;
 use crate::storage::catalogue::client_keys::{ClientKey, ClientKeys};
-use crate::storage::changes::Changes;
 
 /// Maximum number of store clients that are cached: one for each key that stores files, and one for this machine. Each has connections of
 /// its own.
@@ -38,14 +35,10 @@ const MAX_STORE_CLIENTS: usize = 64;
 
 /// The broker's access to the cluster: to the other nodes, the keys of clients, and the files.
 pub(crate) struct Topics {
-    config: Config,
-    raft: raft::Handle,
+    node: Arc<NodeContext>,
     /// The runtime on which the node runs. The node's connections to other nodes must not depend on the broker's thread, which may have a
     /// low priority.
     runtime: runtime::Handle,
-    peers: Peers,
-    catalogue: Arc<Catalogue>,
-    changes: Arc<Changes>,
     /// The store clients, by the number of their key. The first one, without a number, belongs to this machine.
     storing: Mutex<BTreeMap<Option<u64>, Client>>,
 }
@@ -73,20 +66,13 @@ impl Drop for LeaveOnDrop {
 
 impl Topics {
     /// Must be called on the node's runtime.
-    pub(crate) fn new(
-        config: &Config,
-        raft: raft::Handle,
-        peers: Peers,
-        catalogue: Arc<Catalogue>,
-        changes: Arc<Changes>,
-    ) -> Self {
-        let (config, runtime, storing) = (config.clone(), runtime::Handle::current(), Mutex::default());
-        Topics { config, raft, runtime, peers, catalogue, changes, storing }
+    pub(crate) fn new(node: Arc<NodeContext>) -> Self {
+        Topics { node, runtime: runtime::Handle::current(), storing: Mutex::default() }
     }
 
     /// The rights of MQTT clients without a key; `None` if the cluster does not admit them.
     fn open(&self) -> Option<Vec<(String, Rights)>> {
-        let is_open = self.catalogue.text(TextSetting::Topics) == OPEN_TOPICS;
+        let is_open = self.node.catalogue.text(TextSetting::Topics) == OPEN_TOPICS;
         is_open.then(|| {
             vec![
                 (format!("{TOPICS}#"), Rights::READ | Rights::WRITE),
@@ -111,12 +97,14 @@ impl Topics {
         if let Some(client) = storing.get(&by) {
             return Ok(client.clone());
         }
-        let trust =
-            account.key.clone().map_or_else(|| self.config.trust.clone(), |key| Trust::Cluster(key.into()));
-        let queues = self.config.queues.borrow().clone();
+        let trust = account
+            .key
+            .clone()
+            .map_or_else(|| self.node.config.trust.clone(), |key| Trust::Cluster(key.into()));
+        let queues = self.node.config.queues.borrow().clone();
         let config = gossamer_client::Config {
             trust,
-            ..gossamer_client::Config::new(self.config.world.clone(), queues)
+            ..gossamer_client::Config::new(self.node.world.clone(), queues)
         };
         let client = Client::new(config).map_err(|error| error.to_string())?;
         if storing.len() >= MAX_STORE_CLIENTS {
@@ -129,32 +117,32 @@ impl Topics {
 
 impl Cluster for Topics {
     fn node(&self) -> u64 {
-        self.raft.id()
+        self.node.raft.id()
     }
 
     fn others(&self) -> BTreeSet<u64> {
         // After a start, addresses are known only of nodes that run. The catalogue may still lack the last entries of the log.
-        let mut all: BTreeSet<u64> = self.peers.all().into_iter().map(|(node, _)| node).collect();
-        let access = self.catalogue.last_known_access().unwrap_or_default();
+        let mut all: BTreeSet<u64> = self.node.peers.all().into_iter().map(|(node, _)| node).collect();
+        let access = self.node.catalogue.last_known_access().unwrap_or_default();
         all.extend(access.keys.keys());
-        let view = self.raft.view().borrow().clone();
+        let view = self.node.view.borrow().clone();
         all.extend(view.voters.iter().chain(&view.replicas));
         all.retain(|node| *node != self.node() && !access.removed.contains(node));
         all
     }
 
     fn level(&self) -> u32 {
-        self.catalogue.level()
+        self.node.catalogue.level()
     }
 
     fn caller(&self, node: u64) -> Option<Caller> {
-        let channel = self.peers.lane(node, Lane::Topics)?;
-        Some(TopicsClient::with_interceptor(channel, self.peers.target(node)))
+        let channel = self.node.peers.lane(node, Lane::Topics)?;
+        Some(TopicsClient::with_interceptor(channel, self.node.peers.target(node)))
     }
 
     fn sign_in(&self, user: Option<&str>, password: Option<&[u8]>) -> Result<Account, Refusal> {
-        let Trust::Cluster(credentials) = &self.config.trust else { return Ok(Account::of_everybody()) };
-        let Some(access) = self.catalogue.access() else { return Err(Refusal::Unavailable) };
+        let Trust::Cluster(credentials) = &self.node.config.trust else { return Ok(Account::of_everybody()) };
+        let Some(access) = self.node.catalogue.access() else { return Err(Refusal::Unavailable) };
         let has_password = password.is_some();
         let password = password.and_then(|password| str::from_utf8(password).ok());
         let known = |key: Token| {
@@ -189,7 +177,7 @@ impl Cluster for Topics {
         if by == GUESTS {
             return self.open();
         }
-        let access = self.catalogue.last_known_access()?;
+        let access = self.node.catalogue.last_known_access()?;
         let key = access.clients.keys.get(&by)?;
         Some(key.grants.iter().map(|(scope, rights)| (scope.clone(), *rights)).collect())
     }
@@ -198,21 +186,21 @@ impl Cluster for Topics {
         if by == MEMBER {
             return Some(RelayKey { name: String::new(), is_listed: true });
         }
-        let name = self.catalogue.last_known_access()?.clients.keys.get(&by)?.record.name.clone();
-        let is_listed = self.catalogue.text(TextSetting::Relays).split(',').any(|listed| listed == name);
+        let name = self.node.catalogue.last_known_access()?.clients.keys.get(&by)?.record.name.clone();
+        let is_listed = self.node.catalogue.text(TextSetting::Relays).split(',').any(|listed| listed == name);
         Some(RelayKey { name, is_listed })
     }
 
     fn rights_changed(&self) -> watch::Receiver<()> {
-        self.catalogue.access_changes()
+        self.node.catalogue.access_changes()
     }
 
     fn changed(&self) -> watch::Receiver<u64> {
-        self.changes.latest()
+        self.node.changes.latest()
     }
 
     fn changes(&self, after: u64) -> Option<(Vec<(String, Bytes)>, u64)> {
-        let piece = self.changes.read(after)?;
+        let piece = self.node.changes.read(after)?;
         let reports = Interest::Changes.select(v1::Changes::decode(piece.changes).ok()?)?;
         let told = reports.iter().filter_map(|report| {
             let json = serde_json::to_vec(&Event::reported(report)).ok()?;
@@ -229,10 +217,8 @@ impl Cluster for Topics {
     ) -> BoxFuture<'static, Result<(), String>> {
         let client = self.storing(account);
         // Without the key itself, this machine stores the file in its own name, and the cluster does not judge by the key.
-        let judged = (account.key.is_none() && account.by != MEMBER).then(|| {
-            let (raft, catalogue) = (self.raft.clone(), self.catalogue.clone());
-            self.runtime.spawn(check(raft, catalogue, account.by, name.clone()))
-        });
+        let judged = (account.key.is_none() && account.by != MEMBER)
+            .then(|| self.runtime.spawn(check(self.node.clone(), account.by, name.clone())));
         Box::pin(async move {
             if let Some(judged) = judged {
                 judged.await.map_err(|error| error.to_string())??;
@@ -244,9 +230,9 @@ impl Cluster for Topics {
 }
 
 /// Checks that a key may write this file now. A key that has ended may not, however far this node lags behind.
-async fn check(raft: raft::Handle, catalogue: Arc<Catalogue>, by: u64, name: String) -> Result<(), String> {
-    raft.barrier(RPC).await.map_err(|error| error.to_string())?;
-    let access = catalogue.access().ok_or("the catalogue is being replaced")?;
+async fn check(node: Arc<NodeContext>, by: u64, name: String) -> Result<(), String> {
+    node.raft.barrier(RPC).await.map_err(|error| error.to_string())?;
+    let access = node.catalogue.access().ok_or("the catalogue is being replaced")?;
     let checked = access.clients.check(by, Rights::WRITE, &name);
     checked.map_err(|missing| rights::text(&access.clients, by, &missing))
 }

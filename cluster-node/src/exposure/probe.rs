@@ -10,7 +10,7 @@ use gossamer_proto::v1::{ProbeAddress, ProbedAddress};
 use tonic::{Request, Response, Status};
 
 use super::{Link, ip_of};
-use crate::lead::Lead;
+use crate::context::NodeContext;
 
 /// Why an address cannot float.
 #[derive(Debug, thiserror::Error)]
@@ -37,26 +37,27 @@ impl FloatingAddress for Link {
     }
 }
 
-/// Asks all nodes that may become the address owner.
-pub(crate) async fn check(lead: &Lead, ip: IpAddr) -> Result<(), Unfit> {
+/// Asks the `candidates`, which may become the address owner.
+pub(crate) async fn check(context: &NodeContext, candidates: Vec<u64>, ip: IpAddr) -> Result<(), Unfit> {
     // A member that is switched off answers no probe.
-    let mut members = lead.peers.all().into_iter().filter(|(node, _)| !lead.catalogue.has_removed(*node));
+    let mut members =
+        context.peers.all().into_iter().filter(|(node, _)| !context.catalogue.has_removed(*node));
     if let Some((node, _)) = members.find(|(_, address)| ip_of(&address.control) == Some(ip)) {
         return Err(Unfit::InUse(ip, format!("node {node} of this cluster")));
     }
     let ask = |node: u64| async move {
-        if node == lead.raft.id() {
-            return Some((lead.config.exposure.as_ref()?.probe)(ip).await);
+        if node == context.raft.id() {
+            return Some((context.config.exposure.as_ref()?.probe)(ip).await);
         }
         let mut client =
-            FloatingAddressClient::with_interceptor(lead.peers.channel(node)?, lead.peers.target(node));
+            FloatingAddressClient::with_interceptor(context.peers.channel(node)?, context.peers.target(node));
         within_rpc(client.probe(ProbeAddress { address: ip.to_string() }))
             .await
             .ok()
             .map(Response::into_inner)
     };
     let answers: Vec<ProbedAddress> =
-        join_all(lead.nearest_nodes().into_iter().map(ask)).await.into_iter().flatten().collect();
+        join_all(candidates.into_iter().map(ask)).await.into_iter().flatten().collect();
     if let Some(answer) = answers.iter().find(|answer| !answer.used_by.is_empty()) {
         return Err(Unfit::InUse(ip, answer.used_by.clone()));
     }

@@ -14,5 +14,5 @@ mod store;
 pub(crate) use holder::held;
 pub use holder::{FetchError, FetchOutcome, fetch};
 pub use holders::Holders;
-pub use nodes::RepairSource;
+pub(crate) use nodes::RepairSource;
 pub(crate) use store::Fetcher;

@@ -7,16 +7,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use gossamer_proto::channel::Channels;
 use gossamer_proto::hash::Hash;
 use gossamer_world::network::BoxFuture;
 use tokio::time::Instant;
 
-use super::Holders;
 use super::holder::{FetchError, FetchOutcome, fetch};
-use crate::net::peers::Peers;
+use crate::context::NodeContext;
 use crate::storage::repair::Source;
-use crate::tree::Tree;
 use turns::Turns;
 
 /// How long this node asks only its parent, even if the parent has none of the chunks: the parent may be fetching them itself.
@@ -24,27 +21,16 @@ const PARENT_ONLY_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Asks the parent first if this node gets everything from it, then the other nodes one after the other. With `copies N`, it asks
 /// the assignees first.
-pub struct RepairSource {
-    channels: Channels,
-    peers: Peers,
-    tree: Tree,
-    holders: Arc<Holders>,
+pub(crate) struct RepairSource {
+    node: Arc<NodeContext>,
     /// Since when the parent has had none of the requested chunks.
     parent_empty_since: Mutex<Option<Instant>>,
     turns: Turns,
 }
 
 impl RepairSource {
-    /// Creates a source that fetches from the nodes that `peers` knows.
-    pub fn new(channels: Channels, peers: Peers, tree: Tree, holders: Arc<Holders>) -> Self {
-        RepairSource {
-            channels,
-            peers,
-            tree,
-            holders,
-            parent_empty_since: Mutex::default(),
-            turns: Turns::default(),
-        }
+    pub(crate) fn new(node: Arc<NodeContext>) -> Self {
+        RepairSource { node, parent_empty_since: Mutex::default(), turns: Turns::default() }
     }
 
     /// Returns the nodes to ask, in order.
@@ -54,7 +40,7 @@ impl RepairSource {
         {
             return vec![parent];
         }
-        let mut nodes: Vec<u64> = self.peers.all().into_iter().map(|(node, _)| node).collect();
+        let mut nodes: Vec<u64> = self.node.peers.all().into_iter().map(|(node, _)| node).collect();
         nodes.retain(|node| Some(*node) != parent);
         self.turns.sort(&mut nodes);
         parent.into_iter().chain(nodes).collect()
@@ -62,7 +48,7 @@ impl RepairSource {
 
     async fn ask(&self, node: u64, hashes: &[Hash]) -> FetchOutcome {
         let request = self.turns.ask(node);
-        let fetched = fetch(&self.channels, &self.peers, node, hashes).await;
+        let fetched = fetch(&self.node.channels, &self.node.peers, node, hashes).await;
         if let Some(error) = &fetched.failure {
             tracing::debug!(%error, "not all chunks could be fetched");
             if matches!(error, FetchError::Unreachable { .. }) {
@@ -82,12 +68,12 @@ impl RepairSource {
 impl Source for RepairSource {
     fn fetch(&self, hashes: Vec<Hash>) -> BoxFuture<'_, Vec<(Hash, Bytes)>> {
         Box::pin(async move {
-            if self.holders.are_spread() {
-                return self.holders.fetch(&hashes).await;
+            if self.node.holders.are_spread() {
+                return self.node.holders.fetch(&hashes).await;
             }
             let mut wanted: BTreeSet<Hash> = hashes.into_iter().collect();
             let mut found = Vec::new();
-            let parent = self.tree.upstream();
+            let parent = self.node.tree.upstream();
             for node in self.order(parent) {
                 if wanted.is_empty() {
                     break;

@@ -4,31 +4,24 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use gossamer_proto::channel::Channels;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{PART_CHUNKS, SEAL_FETCHES};
-use gossamer_world::World;
 use tokio::sync::Semaphore;
 
-use super::Holders;
 use super::holder::fetch;
-use crate::net::peers::Peers;
-use crate::storage::extents::{ChunkError, Chunks, Purpose};
+use crate::context::NodeContext;
+use crate::storage::extents::{ChunkError, Purpose};
 
 /// Fetches at most [`SEAL_FETCHES`] groups of chunks at the same time, for all uploads together.
 pub(crate) struct Fetcher {
-    world: World,
-    channels: Channels,
-    peers: Peers,
-    chunks: Arc<Chunks>,
+    node: Arc<NodeContext>,
     /// Permits for groups of chunks that are being fetched.
     groups: Semaphore,
 }
 
 impl Fetcher {
-    /// Creates a fetcher that stores to `chunks`.
-    pub(crate) fn new(world: World, channels: Channels, peers: Peers, chunks: Arc<Chunks>) -> Self {
-        Fetcher { world, channels, peers, chunks, groups: Semaphore::new(SEAL_FETCHES) }
+    pub(crate) fn new(node: Arc<NodeContext>) -> Self {
+        Fetcher { node, groups: Semaphore::new(SEAL_FETCHES) }
     }
 
     /// Fetches chunks from `holder` and stores them. Returns those that arrived.
@@ -42,7 +35,7 @@ impl Fetcher {
 
     async fn fetch_group(&self, holder: u64, group: Vec<Hash>) -> Result<Vec<Hash>, ChunkError> {
         let _permit = self.groups.acquire().await.expect("it is never closed");
-        let fetched = fetch(&self.channels, &self.peers, holder, &group).await;
+        let fetched = fetch(&self.node.channels, &self.node.peers, holder, &group).await;
         if let Some(error) = fetched.failure {
             tracing::info!(%error, "not all chunks of an upload could be fetched");
         }
@@ -50,21 +43,17 @@ impl Fetcher {
     }
 
     /// Fetches chunks from whichever nodes have them, and stores them. Returns those that arrived.
-    pub(crate) async fn fetch_anywhere(
-        &self,
-        holders: &Holders,
-        missing: &[Hash],
-    ) -> Result<Vec<Hash>, ChunkError> {
+    pub(crate) async fn fetch_anywhere(&self, missing: &[Hash]) -> Result<Vec<Hash>, ChunkError> {
         let mut arrived = Vec::new();
         for group in missing.chunks(PART_CHUNKS) {
             let _permit = self.groups.acquire().await.expect("it is never closed");
-            arrived.extend(self.store(holders.fetch(group).await).await?);
+            arrived.extend(self.store(self.node.holders.fetch(group).await).await?);
         }
         Ok(arrived)
     }
 
     async fn store(&self, arrived: Vec<(Hash, Bytes)>) -> Result<Vec<Hash>, ChunkError> {
-        let chunks = self.chunks.clone();
+        let chunks = self.node.chunks.clone();
         let store = move || -> Result<Vec<Hash>, ChunkError> {
             let mut stored = Vec::with_capacity(arrived.len());
             for (hash, bytes) in arrived {
@@ -73,6 +62,6 @@ impl Fetcher {
             }
             Ok(stored)
         };
-        self.world.blocking.run(store).await
+        self.node.world.blocking.run(store).await
     }
 }

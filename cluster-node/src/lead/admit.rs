@@ -27,11 +27,11 @@ pub(super) async fn admit(lead: &Lead, join: v1::Join, term: u64) -> Answer {
         return definite(Code::Invalid, "a storage id has 16 bytes");
     }
     let admitting = lead.admitting.read().await;
-    let level = match lead.raft.leaders_level(term).await {
+    let level = match lead.node.raft.leaders_level(term).await {
         Ok(level) => level,
         Err(error) => return unavailable(error.to_string()),
     };
-    if let Some(refused) = refuses_older_program(level, join.level, lead.others.level_of_connected()) {
+    if let Some(refused) = refuses_older_program(level, join.level, lead.node.others.level_of_connected()) {
         return refused;
     }
     if join.set_back
@@ -53,21 +53,21 @@ pub(super) async fn admit(lead: &Lead, join: v1::Join, term: u64) -> Answer {
         Some((before, true)) => Ok(before),
         _ => {
             let kind = v1::command::Kind::Admit(admit);
-            lead.proposer.propose(v1::Command { operation: None, kind: Some(kind) }, term).await
+            lead.node.proposer.propose(v1::Command { operation: None, kind: Some(kind) }, term).await
         }
     };
     drop(admitting);
     // A raise whose outcome was unknown may have been applied just before the admission.
     if let Some(refused) =
-        refuses_older_program(lead.catalogue.level(), join.level, lead.others.level_of_connected())
+        refuses_older_program(lead.node.catalogue.level(), join.level, lead.node.others.level_of_connected())
     {
         return refused;
     }
     let (node_id, leaves) = match admitted {
         Ok(Applied::Admitted { node }) => (node, false),
         // A removed node that is still a member has to go on: without its vote there might be no majority to replace it.
-        Ok(Applied::Retired { node }) if remove::is_member(&lead.view.borrow(), node) => (node, true),
-        Ok(Applied::Retired { node }) if !remove::has_left(&lead.view.borrow(), node) => {
+        Ok(Applied::Retired { node }) if remove::is_member(&lead.node.view.borrow(), node) => (node, true),
+        Ok(Applied::Retired { node }) if !remove::has_left(&lead.node.view.borrow(), node) => {
             return unavailable("the members are changing; ask again");
         }
         Ok(Applied::Retired { node }) => {
@@ -81,15 +81,15 @@ pub(super) async fn admit(lead: &Lead, join: v1::Join, term: u64) -> Answer {
     };
     let address = Address { control: join.control_addr, data: join.data_addr };
     // This counts as the oldest address of the node, so any address that the node itself reports replaces it.
-    lead.peers.learn(node_id, address, ReportVersion::default());
-    let view = lead.view.borrow().clone();
+    lead.node.peers.learn(node_id, address, ReportVersion::default());
+    let view = lead.node.view.borrow().clone();
     // A newcomer does not listen yet. Any other node becomes a replica only if this leader can reach it: some nodes can be reached only by
     // their parent.
     if !leaves
         && !view.voters.contains(&node_id)
         && !view.replicas.contains(&node_id)
         && (is_new || listens(lead, node_id).await)
-        && let Err(error) = lead.raft.add_replica(node_id, lead.config.leaders_replicas).await
+        && let Err(error) = lead.node.raft.add_replica(node_id, lead.node.config.leaders_replicas).await
     {
         return failed(Err(error));
     }
@@ -97,14 +97,14 @@ pub(super) async fn admit(lead: &Lead, join: v1::Join, term: u64) -> Answer {
 }
 
 fn epoch(lead: &Lead, node_id: u64) -> u64 {
-    lead.peers.target(node_id).epoch.unwrap_or(0)
+    lead.node.peers.target(node_id).epoch.unwrap_or(0)
 }
 
 fn joined(lead: &Lead, node_id: u64) -> Answer {
     let joined = v1::Joined {
-        cluster_id: lead.cluster_id.clone(),
+        cluster_id: lead.node.member.cluster_id.clone(),
         node_id,
-        cluster_name: lead.cluster_name.clone(),
+        cluster_name: lead.node.member.cluster_name.clone(),
         epoch: epoch(lead, node_id),
         holds: true,
     };
@@ -131,17 +131,17 @@ fn refuses_older_program(level: u32, known: u32, passed_on: u32) -> Option<Answe
 
 /// Whether a member answers calls. A member that is starting does not, and it soon stops waiting for the answer to its join.
 async fn listens(lead: &Lead, node: u64) -> bool {
-    timeout(REACH_TIMEOUT, lead.peers.reach(node)).await.is_ok_and(|reached| reached.is_ok())
+    timeout(REACH_TIMEOUT, lead.node.peers.reach(node)).await.is_ok_and(|reached| reached.is_ok())
 }
 
 /// Returns the refusal if a node must not give up its folder, in which `holding` is the last entry that counts. The node may give the
 /// folder up if this leader has everything in it and has a majority without the node, which is not running Raft. The barrier proves that
 /// majority. After the barrier, this leader knows everything that the majority has committed, so an entry that it lacks will never come.
 async fn refuses_older_copy(lead: &Lead, holding: Option<Position>) -> Option<Answer> {
-    if let Err(error) = lead.raft.barrier(RPC).await {
+    if let Err(error) = lead.node.raft.barrier(RPC).await {
         return Some(unavailable(error.to_string()));
     }
-    let Position { term, node, index } = holding.filter(|entry| !lead.raft.holds(*entry))?;
+    let Position { term, node, index } = holding.filter(|entry| !lead.node.raft.holds(*entry))?;
     let why =
         format!("the leader lacks entry {index} of term {term} by node {node}, which this older copy has");
     Some(definite(Code::Condition, why))
@@ -151,7 +151,7 @@ async fn refuses_older_copy(lead: &Lead, holding: Option<Position>) -> Option<An
 /// members ask every few seconds whether they still are members, and a newcomer asks through several queue servers. None if the log does
 /// not know the folder, or the catalogue cannot be read.
 async fn recorded_admission(lead: &Lead, admit: &v1::Admit) -> Option<(Applied, bool)> {
-    let (catalogue, admit) = (lead.catalogue.clone(), admit.clone());
+    let (catalogue, admit) = (lead.node.catalogue.clone(), admit.clone());
     let look = move || {
         let members = catalogue.members().ok()?;
         let (node, _) = members.into_iter().find(|(_, storage)| *storage == admit.storage_id)?;
@@ -164,5 +164,5 @@ async fn recorded_admission(lead: &Lead, admit: &v1::Admit) -> Option<(Applied, 
             || access.keys.get(&node).is_some_and(|key| *key == admit.machine_key[..]);
         Some((Applied::Admitted { node }, is_told && has_shown))
     };
-    lead.config.world.blocking.run(look).await
+    lead.node.world.blocking.run(look).await
 }

@@ -39,11 +39,11 @@ const ALERT_TIME: Duration = Duration::from_secs(5);
 /// Adds authorities for the names and addresses that none permits.
 pub(super) async fn complete(lead: &Lead, term: u64) {
     let lacking = || {
-        let in_use = &lead.catalogue.access()?.authorities.in_use;
+        let in_use = &lead.node.catalogue.access()?.authorities.in_use;
         Some((in_use.len(), needed(lead, in_use))).filter(|(_, needed)| !needed.is_empty())
     };
     // A new leader may not have applied yet what its predecessor added.
-    if lacking().is_none() || lead.raft.barrier(RPC).await.is_err() {
+    if lacking().is_none() || lead.node.raft.barrier(RPC).await.is_err() {
         return;
     }
     let Some((count, needed)) = lacking() else { return };
@@ -51,7 +51,7 @@ pub(super) async fn complete(lead: &Lead, term: u64) {
         let what = "a new name or network gets no certificate";
         let next =
             format!("the cluster has {count} authorities already: `gossamer trust new` replaces them by two");
-        return lead.config.world.alerts.raise_for(
+        return lead.node.world.alerts.raise_for(
             what,
             ALERT_TIME,
             Alert::warning(About::Certificate, what, next),
@@ -75,7 +75,7 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeRoots, term: u64) -> Ans
     if let Some(answer) = lacks(lead, level::ADDRESS, "this").await {
         return answer;
     }
-    if let Err(error) = lead.raft.barrier(RPC).await {
+    if let Err(error) = lead.node.raft.barrier(RPC).await {
         return unavailable(error);
     }
     let needed = if step == AuthorityStep::New { needed(lead, &[]) } else { Vec::new() };
@@ -98,17 +98,19 @@ async fn propose(
     needed: &[Constraints],
     term: u64,
 ) -> Result<Applied, ProposeError> {
-    let made: Result<_, _> = needed.iter().map(|it| authority::make(&lead.cluster_name, it)).collect();
+    let made: Result<_, _> =
+        needed.iter().map(|it| authority::make(&lead.node.member.cluster_name, it)).collect();
     let made = made.map_err(|error| ProposeError::Refused(error.to_string()))?;
     let kind = command::Kind::ChangeAuthorities(v1::ChangeAuthorities { step: step.into(), made });
-    lead.proposer.propose(v1::Command { operation, kind: Some(kind) }, term).await
+    lead.node.proposer.propose(v1::Command { operation, kind: Some(kind) }, term).await
 }
 
 /// The constraints of the authorities that the cluster needs beside `present`.
 fn needed(lead: &Lead, present: &[v1::Authority]) -> Vec<Constraints> {
-    let settings = lead.exposure.settings();
-    let members = lead.peers.all().into_iter().filter(|(node, _)| !lead.catalogue.has_removed(*node));
-    let own = lead.report.borrow().control_addr.clone();
+    let settings = lead.node.exposure.settings();
+    let members =
+        lead.node.peers.all().into_iter().filter(|(node, _)| !lead.node.catalogue.has_removed(*node));
+    let own = lead.reporter.latest().borrow().control_addr.clone();
     let machines = members.map(|(_, address)| address.control).chain([own]).filter_map(|addr| ip_of(&addr));
     let present: Vec<Constraints> = present.iter().filter_map(|it| Constraints::of(&it.root)).collect();
     unpermitted(&present, settings.names(), machines.chain(settings.addresses()))

@@ -28,8 +28,8 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeBackup, term: u64) -> An
     }
     let name = change.name.clone();
     let command = v1::Command { operation, kind: Some(command::Kind::Backup(change)) };
-    match lead.proposer.propose(command, term).await {
-        Ok(Applied::Configured) => backups(&lead.catalogue),
+    match lead.node.proposer.propose(command, term).await {
+        Ok(Applied::Configured) => backups(&lead.node.catalogue),
         Ok(Applied::NotFound) => definite(Code::NotFound, format!("there is no backup {name}")),
         Ok(Applied::Condition { .. }) => {
             definite(Code::Condition, format!("there is a backup {name} already"))

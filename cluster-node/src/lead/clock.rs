@@ -16,17 +16,17 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const TOLERANCE_MS: u64 = MINUTE_MS;
 
 /// Keeps the agreed time up to date until shutdown.
-pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
+pub(super) async fn run(lead: &Lead, shutdown: CancellationToken) {
     let comparing = async {
         let mut compared = Instant::now();
         loop {
             lead.pause(Duration::ZERO).await;
             if lead.agreed_ms().is_none() || compared.elapsed() >= COMPARE_INTERVAL {
                 compared = Instant::now();
-                let voters = lead.view.borrow().voters.clone();
-                let others = other_clocks(&lead, &voters).await;
-                let own_ms = lead.config.world.clock.unix_ms();
-                lead.proposer.agreed_time().set(own_ms, agreed(own_ms, others, voters.len()));
+                let voters = lead.node.view.borrow().voters.clone();
+                let others = other_clocks(lead, &voters).await;
+                let own_ms = lead.node.world.clock.unix_ms();
+                lead.node.proposer.agreed_time().set(own_ms, agreed(own_ms, others, voters.len()));
             }
             tokio::time::sleep(CHECK_INTERVAL).await;
         }
@@ -44,7 +44,7 @@ fn agreed(own_ms: u64, mut clocks: Vec<u64>, voters: usize) -> Option<u64> {
 /// Returns the median time of the voters' clocks. `own_ms` is the time on this node. Unlike the agreed time, it exists however far they are
 /// apart: keys have to end, and people to sign in, even then.
 pub(super) async fn median_ms(lead: &Lead, own_ms: u64) -> Option<u64> {
-    let voters = lead.view.borrow().voters.clone();
+    let voters = lead.node.view.borrow().voters.clone();
     median([other_clocks(lead, &voters).await, vec![own_ms]].concat(), voters.len())
 }
 

@@ -39,7 +39,7 @@ pub(super) async fn configure(lead: &Lead, task: v1::Configure, term: u64) -> An
     }
     let set = v1::SetSetting { key: task.key.clone(), value: task.value, text: task.text };
     let command = v1::Command { operation: Some(operation), kind: Some(command::Kind::SetSetting(set)) };
-    match lead.proposer.propose(command, term).await {
+    match lead.node.proposer.propose(command, term).await {
         Ok(Applied::Configured) => {
             if is_copies {
                 // So the client's next write already follows the setting.
@@ -63,9 +63,11 @@ async fn check_hosts(lead: &Lead, task: &v1::Configure) -> Result<(), Answer> {
         }
         Some(TextSetting::Address) => {
             let wanted = floating_addresses(&task.text).map_err(|error| definite(Code::Invalid, error))?;
-            let present = lead.exposure.settings().addresses();
+            let present = lead.node.exposure.settings().addresses();
             for ip in wanted.into_iter().filter(|ip| !present.contains(ip)) {
-                probe::check(lead, ip).await.map_err(|error| definite(Code::Refused, error))?;
+                probe::check(&lead.node, lead.nearest_nodes(), ip)
+                    .await
+                    .map_err(|error| definite(Code::Refused, error))?;
             }
         }
         _ => {}

@@ -26,14 +26,14 @@ use crate::storage::catalogue::Applied;
 
 /// Whether any key has a date on which it ends.
 pub(super) fn have_dates(lead: &Lead) -> bool {
-    let access = lead.catalogue.access();
+    let access = lead.node.catalogue.access();
     access.is_some_and(|access| access.clients.keys.values().any(|key| key.record.until_ms > 0))
 }
 
 /// Ends the keys whose date has come.
 pub(super) async fn end_due(lead: &Lead, term: u64) {
-    let own_ms = lead.config.world.clock.unix_ms();
-    let Some(access) = lead.catalogue.access() else { return };
+    let own_ms = lead.node.world.clock.unix_ms();
+    let Some(access) = lead.node.catalogue.access() else { return };
     if !access.clients.keys.values().any(|key| (1..=own_ms).contains(&key.record.until_ms)) {
         return;
     }
@@ -42,7 +42,7 @@ pub(super) async fn end_due(lead: &Lead, term: u64) {
     for (number, key) in due {
         let name = key.record.name.clone();
         let end = Kind::EndKey(v1::EndKey { name: name.clone(), number: *number });
-        match lead.proposer.propose(v1::Command { operation: None, kind: Some(end) }, term).await {
+        match lead.node.proposer.propose(v1::Command { operation: None, kind: Some(end) }, term).await {
             Ok(Applied::Configured) => tracing::info!(name, "a key has ended, because its date has come"),
             other => tracing::info!(name, ?other, "a key is yet to be ended, because its date has come"),
         }
@@ -58,14 +58,14 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
     let Some(mut kind) = kind else {
         return definite(Code::Invalid, "this node knows no such change of a key");
     };
-    if !matches!(lead.config.trust, Trust::Cluster(_)) {
+    if !matches!(lead.node.config.trust, Trust::Cluster(_)) {
         return definite(
             Code::Refused,
             "this cluster has no token, so everybody may do everything, and keys would say nothing",
         );
     }
     // This node must see what the previous leader has changed.
-    if let Err(error) = lead.raft.barrier(RPC).await {
+    if let Err(error) = lead.node.raft.barrier(RPC).await {
         return unavailable(error);
     }
     match task.change {
@@ -82,7 +82,7 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
         {
             return answer;
         }
-        let Some(access) = lead.catalogue.access() else { return unavailable("no catalogue here yet") };
+        let Some(access) = lead.node.catalogue.access() else { return unavailable("no catalogue here yet") };
         let inherited = access.clients.keys.get(&operation.by).map_or(0, |maker| maker.record.until_ms);
         add.until_ms = [add.until_ms, inherited].into_iter().filter(|ms| *ms > 0).min().unwrap_or(0);
     }
@@ -95,11 +95,12 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
     let id = if let Kind::AddKey(add) = &kind { add.id.clone() } else { String::new() };
     let asked = kind.clone();
     let is_id_taken = || {
-        lead.catalogue.access().is_some_and(|access| {
+        lead.node.catalogue.access().is_some_and(|access| {
             access.clients.with_id(&id).is_some() || access.clients.s3_child(&id).is_some()
         })
     };
-    match lead.proposer.propose(v1::Command { operation: Some(operation), kind: Some(kind) }, term).await {
+    match lead.node.proposer.propose(v1::Command { operation: Some(operation), kind: Some(kind) }, term).await
+    {
         Ok(Applied::Configured) => Answer::Done(outcome::Kind::KeyChanged(v1::KeyChanged {})),
         Ok(Applied::Condition { .. }) => definite(
             Code::Condition,

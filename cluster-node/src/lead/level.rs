@@ -30,11 +30,11 @@ const FIRST_PAUSE: Duration = Duration::from_millis(100);
 const ASK_AGAIN_PAUSE: Duration = Duration::from_millis(100);
 
 /// Checks until shutdown.
-pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
+pub(super) async fn run(lead: &Lead, shutdown: CancellationToken) {
     let mut pause = FIRST_PAUSE;
-    while shutdown.run_until_cancelled(wait(&lead, pause)).await.is_some() {
+    while shutdown.run_until_cancelled(wait(lead, pause)).await.is_some() {
         let Some(term) = lead.leading_term() else { continue };
-        match check(&lead, term).await {
+        match check(lead, term).await {
             Ok(CheckOutcome::TooEarly) => pause = (pause * 5 / 4).min(CHECK_INTERVAL),
             Ok(CheckOutcome::Done) => pause = CHECK_INTERVAL,
             Err(error) => {
@@ -47,7 +47,7 @@ pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
 
 /// Waits until this node leads and has a session with a queue server, and then for `pause`.
 async fn wait(lead: &Lead, pause: Duration) {
-    lead.others.wait_for_session().await;
+    lead.node.others.wait_for_session().await;
     lead.pause(pause).await;
 }
 
@@ -62,18 +62,18 @@ enum CheckOutcome {
 /// Raises the level if all agree. No node is admitted between the last read of the members and the raise, because a node with an older
 /// program could not read the log from there on.
 async fn check(lead: &Lead, term: u64) -> Result<CheckOutcome, ProposeError> {
-    let present = lead.catalogue.level();
-    let own = lead.agreement.agrees(present);
+    let present = lead.node.catalogue.level();
+    let own = lead.node.agreement.agrees(present);
     if own <= present {
         return Ok(CheckOutcome::Done);
     }
     let asked = members(lead).await?;
-    if !asked.contains(&lead.raft.id()) || !lead.others.has_session() {
+    if !asked.contains(&lead.node.raft.id()) || !lead.node.others.has_session() {
         return Ok(CheckOutcome::TooEarly);
     }
-    let others = asked.iter().copied().filter(|node| *node != lead.raft.id());
+    let others = asked.iter().copied().filter(|node| *node != lead.node.raft.id());
     let asks_nobody = known_bug::is_back(KnownBug::NewBeforeLevel);
-    let next = if asks_nobody { own } else { lead.others.agree(others).min(own) };
+    let next = if asks_nobody { own } else { lead.node.others.agree(others).min(own) };
     if next <= present {
         return Ok(CheckOutcome::TooEarly);
     }
@@ -83,17 +83,17 @@ async fn check(lead: &Lead, term: u64) -> Result<CheckOutcome, ProposeError> {
         return Ok(CheckOutcome::Done);
     }
     let _nobody_enters = lead.admitting.write().await;
-    lead.raft.barrier(RPC).await.map_err(refused)?;
-    if members(lead).await? != asked || lead.agreement.agrees(present) < next {
+    lead.node.raft.barrier(RPC).await.map_err(refused)?;
+    if members(lead).await? != asked || lead.node.agreement.agrees(present) < next {
         return Ok(CheckOutcome::Done);
     }
     tracing::info!(level = next, "all nodes agree: the level of the cluster rises");
     // A cluster is not new just because all of its machines were replaced.
     let founding = present == level::FIRST
         && asked.contains(&FOUNDER)
-        && lead.agreement.is_first_program()
+        && lead.node.agreement.is_first_program()
         && reports.iter().all(|report| report.first_program);
-    lead.raft.raise(v1::Raise { level: next, members: asked, founding }, term).await?;
+    lead.node.raft.raise(v1::Raise { level: next, members: asked, founding }, term).await?;
     Ok(CheckOutcome::Done)
 }
 
@@ -103,12 +103,12 @@ pub(super) async fn lacks(lead: &Lead, needed: u32, what: &str) -> Option<Answer
     if let Some(answer) = rising(lead, needed).await {
         return Some(answer);
     }
-    (lead.catalogue.level() < needed).then(|| lacks_level(needed, what))
+    (lead.node.catalogue.level() < needed).then(|| lacks_level(needed, what))
 }
 
 /// Returns an answer that makes the client ask again, if the cluster is about to rise to the level `needed`.
 pub(super) async fn rising(lead: &Lead, needed: u32) -> Option<Answer> {
-    if lead.catalogue.level() >= needed {
+    if lead.node.catalogue.level() >= needed {
         return None;
     }
     match Box::pin(will_rise(lead, needed)).await {
@@ -120,24 +120,24 @@ pub(super) async fn rising(lead: &Lead, needed: u32) -> Option<Answer> {
 /// Whether no node and no queue server is known to keep the cluster from the level `needed`.
 async fn will_rise(lead: &Lead, needed: u32) -> Result<bool, ProposeError> {
     // This node must see a level that the previous leader raised.
-    lead.raft.barrier(RPC).await.map_err(refused)?;
-    if lead.agreement.agrees(lead.catalogue.level()) < needed {
+    lead.node.raft.barrier(RPC).await.map_err(refused)?;
+    if lead.node.agreement.agrees(lead.node.catalogue.level()) < needed {
         return Ok(false);
     }
     let mut silent = members(lead).await?;
     // The nodes are asked, because a decision that a person has just made may not have come through the queue servers yet.
     let reports = lead.reports(&silent).await;
-    silent.retain(|node| *node != lead.raft.id() && reports.iter().all(|report| report.id != *node));
-    if lead.agreement.is_first_program() {
+    silent.retain(|node| *node != lead.node.raft.id() && reports.iter().all(|report| report.id != *node));
+    if lead.node.agreement.is_first_program() {
         // In a new cluster, a node that is still starting is expected to agree.
-        silent.retain(|node| !lead.others.is_starting(*node));
+        silent.retain(|node| !lead.node.others.is_starting(*node));
     }
-    Ok(reports.iter().all(|report| report.agrees >= needed) && lead.others.agree(silent) >= needed)
+    Ok(reports.iter().all(|report| report.agrees >= needed) && lead.node.others.agree(silent) >= needed)
 }
 
 /// All nodes that were not removed. The founder is missing until the log says which folder has its id.
 async fn members(lead: &Lead) -> Result<Vec<u64>, ProposeError> {
-    let nodes = Nodes::of(&lead.catalogue, lead.config.world.blocking).await.map_err(refused)?;
+    let nodes = Nodes::of(&lead.node.catalogue, lead.node.world.blocking).await.map_err(refused)?;
     let members: BTreeSet<u64> = nodes.members.iter().map(|member| member.id).collect();
     Ok(members.into_iter().collect())
 }
@@ -153,13 +153,13 @@ pub(super) async fn decide(lead: &Lead, wish: &str) -> Answer {
         return definite(Code::Invalid, format!("the level cannot be set to {wish:?}"));
     };
     let members: BTreeSet<u64> = match members(lead).await {
-        Ok(members) => members.into_iter().chain([lead.raft.id()]).collect(),
+        Ok(members) => members.into_iter().chain([lead.node.raft.id()]).collect(),
         Err(error) => return unavailable(error.to_string()),
     };
     let asked = members.into_iter().map(|node| async move { (node, ask(lead, node, wish).await) });
     let answers: BTreeMap<u64, SaveOutcome> =
         futures_util::future::join_all(asked).await.into_iter().collect();
-    let voters = lead.view.borrow().voters.clone();
+    let voters = lead.node.view.borrow().voters.clone();
     let count = |answer| voters.iter().filter(|voter| answers.get(voter) == Some(&answer)).count();
     if count(SaveOutcome::Saved) * 2 > voters.len() - count(SaveOutcome::Older) {
         return Answer::Done(outcome::Kind::Configured(v1::Configured {}));
@@ -180,8 +180,8 @@ enum SaveOutcome {
 
 /// Asks one node, which may be this one.
 async fn ask(lead: &Lead, node: u64, wish: Wish) -> SaveOutcome {
-    if node == lead.raft.id() {
-        return if lead.agreement.decide(wish).await.is_ok() {
+    if node == lead.node.raft.id() {
+        return if lead.node.agreement.decide(wish).await.is_ok() {
             SaveOutcome::Saved
         } else {
             SaveOutcome::Failed
@@ -190,8 +190,8 @@ async fn ask(lead: &Lead, node: u64, wish: Wish) -> SaveOutcome {
     // A decision often follows the restart of the last upgraded machine at once, before there is a new connection to it.
     let asking = async {
         loop {
-            let Some(channel) = lead.peers.channel(node) else { return SaveOutcome::Failed };
-            let mut client = PeerClient::with_interceptor(channel, lead.peers.target(node));
+            let Some(channel) = lead.node.peers.channel(node) else { return SaveOutcome::Failed };
+            let mut client = PeerClient::with_interceptor(channel, lead.node.peers.target(node));
             match client.level(v1::LevelRequest { wish: wish.name().to_owned() }).await {
                 Ok(_) => return SaveOutcome::Saved,
                 Err(status) if status.code() == tonic::Code::Unimplemented => return SaveOutcome::Older,

@@ -40,32 +40,34 @@ struct Trial {
 }
 
 /// Tests the leader's link until shutdown.
-pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
+pub(super) async fn run(lead: &Lead, shutdown: CancellationToken) {
     shutdown.run_until_cancelled(monitor(lead)).await;
 }
 
-async fn monitor(lead: Lead) {
-    let (mut view, mut turn, mut took) = (lead.view.clone(), 0, Duration::ZERO);
+async fn monitor(lead: &Lead) {
+    let (mut view, mut turn, mut took) = (lead.node.view.clone(), 0, Duration::ZERO);
     // An error means that Raft has ended.
     while view.wait_for(|view| view.leading).await.is_ok() {
         let (tried, written) = (Instant::now(), view.borrow().last_log_index);
         sleep((took * REST_FACTOR).clamp(MIN_TRIAL_INTERVAL, IDLE_TRIAL_INTERVAL)).await;
         // Fails only when Raft has ended.
-        let _ =
-            timeout_at(tried + IDLE_TRIAL_INTERVAL, lead.raft.applied(written.map_or(0, |index| index + 1)))
-                .await;
-        let (others, began) = (others(&lead), Instant::now());
-        let slow = others.len() > 1 && is_slow(&lead, &others, &mut turn).await;
+        let _ = timeout_at(
+            tried + IDLE_TRIAL_INTERVAL,
+            lead.node.raft.applied(written.map_or(0, |index| index + 1)),
+        )
+        .await;
+        let (others, began) = (others(lead), Instant::now());
+        let slow = others.len() > 1 && is_slow(lead, &others, &mut turn).await;
         took = began.elapsed();
         if slow {
-            lead.succession.hand_over(Reason::SlowLink).await;
+            lead.node.succession.hand_over(Reason::SlowLink).await;
         }
     }
 }
 
 /// Returns the other voters, or none if this node does not lead.
 fn others(lead: &Lead) -> Vec<u64> {
-    let view = lead.view.borrow();
+    let view = lead.node.view.borrow();
     let others = view.voters.iter().copied().filter(|node| view.leading && *node != view.id);
     others.collect()
 }
@@ -75,7 +77,7 @@ fn others(lead: &Lead) -> Vec<u64> {
 async fn is_slow(lead: &Lead, others: &[u64], turn: &mut usize) -> bool {
     // The leader may be sending to this many nodes, and a trial gets only its share of the link. The leader counts as slow only if it takes
     // twice as long as that share explains.
-    let times = 2 * (others.len() + lead.view.borrow().replicas.len() + 1) as u32;
+    let times = 2 * (others.len() + lead.node.view.borrow().replicas.len() + 1) as u32;
     let mut trials = Vec::new();
     // Some trials fail while a voter is gone, possibly for a long time.
     for _ in 0..2 * TRIALS_PER_VERDICT {
@@ -107,8 +109,9 @@ async fn scheduler_delay() -> Duration {
 /// Asks `judge` to fetch bytes from `rival` and from this node. The judge stops waiting for this node once it is clearly `times` as slow.
 /// None if the trial failed.
 async fn compare(lead: &Lead, judge: u64, rival: u64, times: u32) -> Option<Trial> {
-    let mut peer = PeerClient::with_interceptor(lead.peers.channel(judge)?, lead.peers.target(judge));
-    let own = lead.view.borrow().id;
+    let mut peer =
+        PeerClient::with_interceptor(lead.node.peers.channel(judge)?, lead.node.peers.target(judge));
+    let own = lead.node.view.borrow().id;
     let trial = v1::CompareRequest { nodes: vec![rival, own], times: times * 2 };
     let answer = within_rpc(peer.compare(trial)).await.ok()?.into_inner();
     let [rivals, own] = answer.micros[..] else { return None };

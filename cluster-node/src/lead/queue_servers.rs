@@ -24,16 +24,16 @@ use crate::storage::catalogue::Applied;
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Records servers until shutdown. A server has to be seen twice, because that of a new machine looks standalone until its node has joined.
-pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
-    if lead.config.trust.token().is_none() {
+pub(super) async fn run(lead: &Lead, shutdown: CancellationToken) {
+    if lead.node.config.trust.token().is_none() {
         return;
     }
     let mut seen = Vec::new();
     while shutdown.run_until_cancelled(lead.pause(CHECK_INTERVAL)).await.is_some() {
-        let mut lasting = std::mem::replace(&mut seen, connected(&lead));
+        let mut lasting = std::mem::replace(&mut seen, connected(lead));
         lasting.retain(|server| seen.contains(server));
         if let Some(term) = lead.leading_term()
-            && let Err(error) = record(&lead, &lasting, term).await
+            && let Err(error) = record(lead, &lasting, term).await
         {
             tracing::info!(%error, "a queue server is yet to be recorded");
         }
@@ -45,7 +45,7 @@ pub(super) async fn list(lead: &Lead, term: u64) -> Answer {
     if let Some(answer) = lacks(lead, level::LEAKS, "this").await {
         return answer;
     }
-    if let Err(error) = lead.raft.barrier(RPC).await {
+    if let Err(error) = lead.node.raft.barrier(RPC).await {
         return unavailable(error);
     }
     survey(lead, term).await.map_or_else(unavailable, |all| Answer::Done(outcome::Kind::QueueServers(all)))
@@ -56,7 +56,7 @@ pub(super) async fn survey(lead: &Lead, term: u64) -> Result<v1::QueueServers, P
     let connected = connected(lead);
     record(lead, &connected, term).await?;
     let mut all = v1::QueueServers::default();
-    for recorded in lead.catalogue.access().unwrap_or_default().queue_servers() {
+    for recorded in lead.node.catalogue.access().unwrap_or_default().queue_servers() {
         // A connected server may have moved since it was recorded.
         match connected.iter().flat_map(|add| &add.server).find(|now| now.machine_key == recorded.machine_key)
         {
@@ -69,13 +69,13 @@ pub(super) async fn survey(lead: &Lead, term: u64) -> Result<v1::QueueServers, P
 
 /// The standalone servers with which this node has a session. None below the level that records them.
 fn connected(lead: &Lead) -> Vec<v1::AddQueueServer> {
-    let (token, mut servers) = match &lead.config.trust {
-        Trust::Cluster(credentials) if lead.catalogue.level() >= level::LEAKS => {
+    let (token, mut servers) = match &lead.node.config.trust {
+        Trust::Cluster(credentials) if lead.node.catalogue.level() >= level::LEAKS => {
             credentials.servers_by_token()
         }
         _ => return Vec::new(),
     };
-    servers.retain(|(_, addr)| lead.others.has_session_with(addr));
+    servers.retain(|(_, addr)| lead.node.others.has_session_with(addr));
     let commands = BTreeMap::from_iter(servers).into_iter().map(|(key, addr)| v1::AddQueueServer {
         server: Some(v1::QueueServer { machine_key: Bytes::copy_from_slice(key.as_bytes()), addr }),
         proven: Bytes::copy_from_slice(token.secret()),
@@ -84,14 +84,14 @@ fn connected(lead: &Lead) -> Vec<v1::AddQueueServer> {
 }
 
 async fn record(lead: &Lead, servers: &[v1::AddQueueServer], term: u64) -> Result<(), ProposeError> {
-    let access = lead.catalogue.access().unwrap_or_default();
+    let access = lead.node.catalogue.access().unwrap_or_default();
     let is_new = |server: &v1::QueueServer| {
         access.queue_servers().iter().all(|known| known.machine_key != server.machine_key)
     };
     for add in servers.iter().filter(|add| add.server.as_ref().is_some_and(is_new)) {
         let kind = Some(command::Kind::AddQueueServer(add.clone()));
         // After a recovery this process may be ahead of the log, so a server that is left out must not hold up a replacement.
-        let applied = lead.proposer.propose(v1::Command { operation: None, kind }, term).await?;
+        let applied = lead.node.proposer.propose(v1::Command { operation: None, kind }, term).await?;
         if !matches!(applied, Applied::Configured) {
             tracing::debug!(?applied, "a queue server was not recorded");
         }

@@ -11,18 +11,18 @@ use super::{Lead, keys, token};
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Checks until shutdown.
-pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
-    let mut changes = lead.catalogue.access_changes();
+pub(super) async fn run(lead: &Lead, shutdown: CancellationToken) {
+    let mut changes = lead.node.catalogue.access_changes();
     while shutdown.run_until_cancelled(lead.pause(CHECK_INTERVAL)).await.is_some() {
         changes.mark_unchanged();
         if let Some(term) = lead.leading_term() {
-            token::after_removal(&lead, term).await;
-            keys::end_due(&lead, term).await;
-            keys::logins::end_due(&lead, term).await;
+            token::after_removal(lead, term).await;
+            keys::end_due(lead, term).await;
+            keys::logins::end_due(lead, term).await;
         }
-        let may_be_due = token::is_exposed(&lead)
-            || keys::have_dates(&lead)
-            || keys::logins::next_removal_ms(&lead).is_some();
+        let may_be_due = token::is_exposed(lead)
+            || keys::have_dates(lead)
+            || keys::logins::next_removal_ms(lead).is_some();
         if !may_be_due && shutdown.run_until_cancelled(changes.changed()).await.is_none() {
             return;
         }

@@ -25,7 +25,7 @@ const RETENTION_TIME: Duration = Duration::from_secs(20);
 const ALERT_KEY: &str = "uploads";
 
 /// Observes the commits of a leader.
-pub struct StuckUploads {
+pub(super) struct StuckUploads {
     alerts: Alerts,
     /// The first and the last failure since the last success.
     failed: Mutex<Option<(Instant, Instant)>>,

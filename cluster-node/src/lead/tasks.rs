@@ -1,7 +1,6 @@
 //! Performs the tasks of the leader queue, after checking the rights of each requester.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use gossamer_proto::limits::RPC;
 use gossamer_proto::rights::MEMBER;
@@ -24,9 +23,8 @@ use crate::steal::answer::{Answer, definite, unavailable};
 use crate::storage::catalogue::Applied;
 
 /// Works on claims concurrently, as many as there are credits, until the channel closes or shutdown.
-pub async fn run(lead: Lead, mut claims: mpsc::Receiver<Claim>, shutdown: CancellationToken) {
-    // Each task gets a clone of the `Arc`. A clone of the `Lead` itself would change dozens of reference counts.
-    let (lead, working) = (Arc::new(lead), TaskTracker::new());
+pub(super) async fn run(lead: Arc<Lead>, mut claims: mpsc::Receiver<Claim>, shutdown: CancellationToken) {
+    let working = TaskTracker::new();
     loop {
         let claim = tokio::select! {
             () = shutdown.cancelled() => break,
@@ -42,7 +40,7 @@ pub async fn run(lead: Lead, mut claims: mpsc::Receiver<Claim>, shutdown: Cancel
                 Answer::Done(outcome::Kind::PutOutcomes(many)) => many.outcomes.len(),
                 _ => 1,
             };
-            lead.led.fetch_add(tasks as u64, Ordering::Relaxed);
+            lead.reporter.count_leader_tasks(tasks);
             claim.answer(answer);
         });
     }
@@ -57,7 +55,7 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
     {
         return refused;
     }
-    if let Some(refused) = crate::backup::refusal_while_filling(&lead.catalogue, &claim.task) {
+    if let Some(refused) = crate::backup::refusal_while_filling(&lead.node.catalogue, &claim.task) {
         return refused;
     }
     mounts::make_way(lead, &claim.task, term).await;
@@ -68,7 +66,7 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
         task::Kind::PutMany(many) => put_many::put_many(many, |put| put_one(lead, put, claim.by, term)).await,
         task::Kind::CommitWrite(commit) => {
             let (size, commit) = (commit.size, Box::pin(lead.write.commit(commit, term, claim.deadline)));
-            Box::pin(lead.stuck_uploads.observe(size, || lead.peers.sent_bytes(), commit)).await
+            Box::pin(lead.stuck_uploads.observe(size, || lead.node.peers.sent_bytes(), commit)).await
         }
         task::Kind::Copy(copy) => lead.write.copy(copy, term).await,
         task::Kind::Delete(delete) => lead.write.delete(delete, term).await,
@@ -93,17 +91,9 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
         task::Kind::ChangeKey(change) => Box::pin(keys::change(lead, change, term)).await,
         task::Kind::ChangeSubscription(change) => Box::pin(subscriptions::change(lead, change, term)).await,
         task::Kind::ReadSubscriptions(_) => Box::pin(subscriptions::list(lead, claim.by)).await,
-        task::Kind::Ping(ping) => {
-            let nodes = neighbours::Nodes { peers: &lead.peers, tree: &lead.tree, report: &lead.report };
-            Box::pin(neighbours::ping(&lead.neighbours, nodes, ping, claim.deadline)).await
-        }
+        task::Kind::Ping(ping) => Box::pin(neighbours::ping(&lead.neighbours, ping, claim.deadline)).await,
         task::Kind::SendFile(send) => {
-            let files = neighbours::Files {
-                raft: lead.raft.clone(),
-                chunks: lead.chunks.clone(),
-                holders: lead.holders.clone(),
-            };
-            Box::pin(neighbours::send(&lead.neighbours, files, send, claim.by, claim.deadline)).await
+            Box::pin(neighbours::send(&lead.neighbours, send, claim.by, claim.deadline)).await
         }
         task::Kind::Read(_)
         | task::Kind::ReadMany(_)
@@ -138,10 +128,10 @@ async fn put_one(lead: &Lead, put: v1::Put, by: u64, term: u64) -> Answer {
 
 /// Returns a refusal if the requester may not do this, before any byte of a file is sent or proposed.
 async fn refusal(lead: &Lead, by: u64, task: &task::Kind) -> Option<Answer> {
-    rights::refusal(&lead.catalogue, by, task)?;
+    rights::refusal(&lead.node.catalogue, by, task)?;
     // A new leader may not have applied yet what was granted under its predecessor.
-    match lead.raft.barrier(RPC).await {
-        Ok(_) => rights::refusal(&lead.catalogue, by, task),
+    match lead.node.raft.barrier(RPC).await {
+        Ok(_) => rights::refusal(&lead.node.catalogue, by, task),
         Err(error) => Some(unavailable(error)),
     }
 }
@@ -150,7 +140,7 @@ async fn refusal(lead: &Lead, by: u64, task: &task::Kind) -> Option<Answer> {
 /// a member.
 fn with_requester(lead: &Lead, by: u64, mut task: task::Kind) -> task::Kind {
     if let Some(operation) = operation::of(&mut task) {
-        let has_keys = || lead.catalogue.level() >= level::CLIENT_KEYS;
+        let has_keys = || lead.node.catalogue.level() >= level::CLIENT_KEYS;
         operation.by = if by != MEMBER && has_keys() { by } else { MEMBER };
     }
     task
@@ -158,7 +148,7 @@ fn with_requester(lead: &Lead, by: u64, mut task: task::Kind) -> task::Kind {
 
 async fn mark(lead: &Lead, term: u64) -> Answer {
     let kind = v1::command::Kind::Mark(v1::MarkDigest {});
-    match lead.proposer.propose(v1::Command { operation: None, kind: Some(kind) }, term).await {
+    match lead.node.proposer.propose(v1::Command { operation: None, kind: Some(kind) }, term).await {
         Ok(Applied::Marked { index }) => Answer::Done(outcome::Kind::Marked(v1::Marked { index })),
         other => failed(other),
     }

@@ -26,7 +26,7 @@ use crate::storage::catalogue::Applied;
 
 /// Whether a removed machine knows the token, as the log has it.
 pub(super) fn is_exposed(lead: &Lead) -> bool {
-    lead.catalogue.access().is_some_and(|access| access.is_token_exposed())
+    lead.node.catalogue.access().is_some_and(|access| access.is_token_exposed())
 }
 
 /// What happens to the token when a machine that knows it is expelled.
@@ -43,7 +43,7 @@ pub(super) enum Exposure {
 /// Returns what happens to the token once a node has left.
 pub(super) fn exposure(lead: &Lead) -> Exposure {
     match token(lead) {
-        Some(_) if renews_token(&lead.catalogue) => Exposure::Ends,
+        Some(_) if renews_token(&lead.node.catalogue) => Exposure::Ends,
         Some(_) if is_exposed(lead) => Exposure::Lasts,
         _ => Exposure::None,
     }
@@ -58,14 +58,14 @@ pub(super) async fn after_removal(lead: &Lead, term: u64) {
     if is_leaving(lead) || !is_exposed(lead) {
         return;
     }
-    let secret = Bytes::copy_from_slice(&lead.config.world.random.id());
+    let secret = Bytes::copy_from_slice(&lead.node.world.random.id());
     let command = match change(lead, &current, &v1::RenewToken { secret, ..Default::default() }, term).await {
         Ok(command) => command,
         Err(error) => {
             return tracing::info!(%error, "the token is yet to be replaced, because the log lacks keys");
         }
     };
-    match lead.proposer.propose(v1::Command { operation: None, kind: Some(command) }, term).await {
+    match lead.node.proposer.propose(v1::Command { operation: None, kind: Some(command) }, term).await {
         Ok(Applied::Configured) => {
             tracing::info!("the token was replaced, because a removed machine knows it");
         }
@@ -77,13 +77,14 @@ pub(super) async fn after_removal(lead: &Lead, term: u64) {
 
 /// Records the keys of members that have not shown them to a leader since the level has risen.
 async fn record_heard_keys(lead: &Lead, term: u64) -> Result<(), ProposeError> {
-    let mut keys = lead.catalogue.access().map(|log| unrecorded_keys(&lead.others, &log)).unwrap_or_default();
-    let catalogue = lead.catalogue.clone();
-    let members = lead.config.world.blocking.run(move || catalogue.members()).await;
+    let mut keys =
+        lead.node.catalogue.access().map(|log| unrecorded_keys(&lead.node.others, &log)).unwrap_or_default();
+    let catalogue = lead.node.catalogue.clone();
+    let members = lead.node.world.blocking.run(move || catalogue.members()).await;
     for (node, storage_id) in members.map_err(|error| ProposeError::Refused(error.to_string()))? {
         if let Some(machine_key) = keys.remove(&node) {
             let admit = command::Kind::Admit(v1::Admit { storage_id, machine_key, ..Default::default() });
-            lead.proposer.propose(v1::Command { operation: None, kind: Some(admit) }, term).await?;
+            lead.node.proposer.propose(v1::Command { operation: None, kind: Some(admit) }, term).await?;
         }
     }
     Ok(())
@@ -91,7 +92,7 @@ async fn record_heard_keys(lead: &Lead, term: u64) -> Result<(), ProposeError> {
 
 /// The token of this process. None in a cluster without one.
 fn token(lead: &Lead) -> Option<Token> {
-    match &lead.config.trust {
+    match &lead.node.config.trust {
         Trust::Cluster(credentials) => Some(credentials.token()),
         _ => None,
     }
@@ -99,9 +100,9 @@ fn token(lead: &Lead) -> Option<Token> {
 
 /// Whether a node that was removed is still a member, or is this leader.
 fn is_leaving(lead: &Lead) -> bool {
-    let view = lead.view.borrow();
+    let view = lead.node.view.borrow();
     let gets_log = |node: &u64| *node == view.id || is_member(&view, *node);
-    lead.catalogue.access().is_none_or(|access| access.removed.iter().any(gets_log))
+    lead.node.catalogue.access().is_none_or(|access| access.removed.iter().any(gets_log))
 }
 
 /// Records who has to get the new secret, and returns the command that replaces it. `current` is used only if the log has never replaced
@@ -116,7 +117,7 @@ async fn change(
     // An absent server cannot be told the secret, and cannot connect without it.
     let v1::QueueServers { connected, absent: mut dropped } = queue_servers::survey(lead, term).await?;
     dropped.extend(connected.into_iter().filter(|server| task.without.contains(&server.machine_key)));
-    let latest = lead.catalogue.access().and_then(|access| access.secrets().first().cloned());
+    let latest = lead.node.catalogue.access().and_then(|access| access.secrets().first().cloned());
     Ok(command::Kind::ChangeToken(v1::ChangeToken {
         secret: task.secret.clone(),
         replaces: latest.unwrap_or_else(|| Bytes::copy_from_slice(current.secret())),
@@ -137,7 +138,7 @@ pub(super) async fn renew(lead: &Lead, task: v1::RenewToken, term: u64) -> Answe
         return definite(Code::Refused, "this cluster has no token");
     };
     // This node must see everything that the previous leader acknowledged.
-    if let Err(error) = lead.raft.barrier(RPC).await {
+    if let Err(error) = lead.node.raft.barrier(RPC).await {
         return unavailable(error.to_string());
     }
     let needed = if task.leaked || !task.without.is_empty() { level::LEAKS } else { level::MACHINE_KEYS };
@@ -152,7 +153,12 @@ pub(super) async fn renew(lead: &Lead, task: v1::RenewToken, term: u64) -> Answe
         Ok(command) => command,
         Err(error) => return unavailable(error),
     };
-    match lead.proposer.propose(v1::Command { operation: Some(operation), kind: Some(command) }, term).await {
+    match lead
+        .node
+        .proposer
+        .propose(v1::Command { operation: Some(operation), kind: Some(command) }, term)
+        .await
+    {
         Ok(Applied::Configured) => renewed(lead).await,
         Ok(Applied::SealAgain) => unavailable("the token was replaced a moment ago"),
         Ok(Applied::TooOld) => definite(Code::Expired, TOO_OLD),
@@ -164,9 +170,9 @@ pub(super) async fn renew(lead: &Lead, task: v1::RenewToken, term: u64) -> Answe
 }
 
 async fn renewed(lead: &Lead) -> Answer {
-    let catalogue = lead.catalogue.clone();
-    let members = lead.config.world.blocking.run(move || catalogue.tree_members()).await.unwrap_or_default();
-    let access = lead.catalogue.access().unwrap_or_default();
+    let catalogue = lead.node.catalogue.clone();
+    let members = lead.node.world.blocking.run(move || catalogue.tree_members()).await.unwrap_or_default();
+    let access = lead.node.catalogue.access().unwrap_or_default();
     let without_key = members.into_iter().map(|member| member.id).filter(|id| !access.keys.contains_key(id));
     let renewed = v1::TokenRenewed { without_key: without_key.collect() };
     Answer::Done(outcome::Kind::TokenRenewed(renewed))

@@ -29,9 +29,9 @@ const MASS_DELETION_COLLECT_INTERVAL: Duration = Duration::from_secs(60);
 const SWEEPS_PER_CHECK: usize = 32;
 
 /// Checks until shutdown what is due.
-pub async fn run(lead: Lead, shutdown: CancellationToken) {
+pub(super) async fn run(lead: &Lead, shutdown: CancellationToken) {
     let mut upkeep = Upkeep::begin(0);
-    let first = lead.config.expire_every.min(lead.config.collect_every);
+    let first = lead.node.config.expire_every.min(lead.node.config.collect_every);
     let pause = (first / 50).clamp(CHECK_INTERVAL_RANGE.0, CHECK_INTERVAL_RANGE.1);
     loop {
         tokio::select! {
@@ -44,7 +44,7 @@ pub async fn run(lead: Lead, shutdown: CancellationToken) {
             // forget operations and free chunks that are only a minute old.
             upkeep = Upkeep::begin(term);
         }
-        if let Err(error) = upkeep.expire(&lead, term).await.and(upkeep.collect(&lead, term).await) {
+        if let Err(error) = upkeep.expire(lead, term).await.and(upkeep.collect(lead, term).await) {
             tracing::debug!(%error, "upkeep failed, and is tried again");
         }
     }
@@ -84,16 +84,16 @@ impl Upkeep {
     }
 
     async fn expire(&mut self, lead: &Lead, term: u64) -> Result<(), ProposeError> {
-        let (generation, remembered) = lead.catalogue.operations();
+        let (generation, remembered) = lead.node.catalogue.operations();
         let is_worthwhile = remembered > 0 || self.closed_operations >= MANY_ROWS;
-        if is_worthwhile && self.expired.elapsed() >= lead.config.expire_every {
+        if is_worthwhile && self.expired.elapsed() >= lead.node.config.expire_every {
             let kind = command::Kind::Expire(v1::Expire { generation: generation + 1 });
             // Noted before the proposal, whatever its outcome: two Expires in quick succession would forget
             // operations that are only seconds old.
             (self.expired, self.closed_operations) = (Instant::now(), remembered);
             propose(lead, kind, term).await?;
-        } else if lead.catalogue.level() >= level::QUICK_SWEEPS {
-            for _ in (0..SWEEPS_PER_CHECK).take_while(|_| lead.catalogue.has_expired_operations()) {
+        } else if lead.node.catalogue.level() >= level::QUICK_SWEEPS {
+            for _ in (0..SWEEPS_PER_CHECK).take_while(|_| lead.node.catalogue.has_expired_operations()) {
                 propose(lead, command::Kind::Expire(v1::Expire { generation }), term).await?;
             }
         }
@@ -101,24 +101,24 @@ impl Upkeep {
     }
 
     async fn collect(&mut self, lead: &Lead, term: u64) -> Result<(), ProposeError> {
-        let records = lead.catalogue.record_count();
+        let records = lead.node.catalogue.record_count();
         self.peak_records = self.peak_records.max(records);
         if self.peak_records - records >= records.max(MANY_ROWS) {
             (self.peak_records, self.early_collects) = (records, COLLECTS_AFTER_CHANGE);
         }
         let is_urgent = self.is_collect_urgent(lead).await;
-        if is_urgent || self.collected.elapsed() >= lead.config.collect_every {
+        if is_urgent || self.collected.elapsed() >= lead.node.config.collect_every {
             (self.collected, self.early_collects) = (Instant::now(), self.early_collects.saturating_sub(1));
             if is_urgent {
                 // Regular Collects follow urgent ones, for nodes that were slower to tag their chunks.
                 self.idle_collects = IdleCollects::default();
             }
-            let applied_index = lead.catalogue.applied().at.map_or(0, |at| at.index);
+            let applied_index = lead.node.catalogue.applied().at.map_or(0, |at| at.index);
             if self
                 .idle_collects
-                .admit(Activity { applied_index, released_bytes: lead.chunks.released_bytes() })
+                .admit(Activity { applied_index, released_bytes: lead.node.chunks.released_bytes() })
             {
-                let number = lead.catalogue.collect_number() + 1;
+                let number = lead.node.catalogue.collect_number() + 1;
                 propose(lead, command::Kind::Collect(v1::Collect { number }), term).await?;
             }
         }
@@ -128,39 +128,41 @@ impl Upkeep {
     /// Nobody waits for such a Collect, so it must not cost an interrupted upload its chunks.
     fn is_early_collect_due(&self, lead: &Lead) -> bool {
         // What was uploaded to a former leader may be only on other nodes.
-        let knows_uploads =
-            !lead.catalogue.placement().is_selective() || self.began.elapsed() >= lead.config.collect_every;
+        let knows_uploads = !lead.node.catalogue.placement().is_selective()
+            || self.began.elapsed() >= lead.node.config.collect_every;
         self.early_collects > 0
             && self.collected.elapsed() >= MASS_DELETION_COLLECT_INTERVAL
             && knows_uploads
-            && !lead.chunks.holds_uploads()
+            && !lead.node.chunks.holds_uploads()
             // Only Collects after its tag free a chunk.
-            && !lead.chunks.has_deferred()
+            && !lead.node.chunks.has_deferred()
     }
 
     /// Returns whether a voter is short of room that a Collect would free or most files are gone, and the last one is long enough ago.
     async fn is_collect_urgent(&mut self, lead: &Lead) -> bool {
-        let own = lead.chunks.outlook();
+        let own = lead.node.chunks.outlook();
         let pinning = Duration::from_secs(own.uploading_bytes / PINNED_BYTES_PER_SECOND);
-        if self.collected.elapsed() < LOW_SPACE_COLLECT_INTERVAL.max(pinning).min(lead.config.collect_every) {
+        if self.collected.elapsed()
+            < LOW_SPACE_COLLECT_INTERVAL.max(pinning).min(lead.node.config.collect_every)
+        {
             return false;
         }
         if own.needs_collect || self.is_early_collect_due(lead) {
             return true;
         }
-        if lead.catalogue.placement().is_selective() {
-            return lead.spread.census().reports.values().any(|report| report.needs_collect);
+        if lead.node.catalogue.placement().is_selective() {
+            return lead.node.spread.census().reports.values().any(|report| report.needs_collect);
         }
         // What the others could free, this node usually could, too.
         if own.freeing_bytes == 0 && self.surveyed.elapsed() < LOW_SPACE_COLLECT_INTERVAL {
             return false;
         }
         self.surveyed = Instant::now();
-        let voters = lead.view.borrow().voters.clone();
+        let voters = lead.node.view.borrow().voters.clone();
         lead.reports(&voters).await.iter().any(|report| report.needs_collect)
     }
 }
 
 async fn propose(lead: &Lead, kind: command::Kind, term: u64) -> Result<Applied, ProposeError> {
-    lead.proposer.propose(v1::Command { operation: None, kind: Some(kind) }, term).await
+    lead.node.proposer.propose(v1::Command { operation: None, kind: Some(kind) }, term).await
 }

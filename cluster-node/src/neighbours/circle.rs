@@ -22,7 +22,7 @@ const MAX_DESTINATIONS: usize = 64;
 
 /// Follows all mirrors that begin at the destination of `to`, and so on. Fails if they lead back to the prefix.
 pub(crate) async fn check(neighbours: &Neighbours, prefix: &str, to: &v1::Mirror) -> Result<(), String> {
-    let own = &neighbours.0.config.cluster_name;
+    let own = &neighbours.0.node.member.cluster_name;
     let (mut next, mut seen) = (vec![(to.cluster.clone(), to.prefix.clone())], BTreeSet::new());
     let mut asked: BTreeMap<String, Vec<MirrorRoute>> = BTreeMap::new();
     while let Some((cluster, place)) = next.pop() {
@@ -56,8 +56,8 @@ pub(crate) async fn check(neighbours: &Neighbours, prefix: &str, to: &v1::Mirror
 type MirrorRoute = (String, (String, String));
 
 async fn own_mirrors(neighbours: &Neighbours) -> Result<Vec<MirrorRoute>, String> {
-    let catalogue = neighbours.0.config.catalogue.clone();
-    let read = neighbours.0.config.world.blocking.run(move || catalogue.subscriptions()).await;
+    let catalogue = neighbours.0.node.catalogue.clone();
+    let read = neighbours.0.node.world.blocking.run(move || catalogue.subscriptions()).await;
     let all = read.map_err(|error| error.to_string())?;
     let route = |(one, _): (v1::Subscription, v1::Progress)| match one.target {
         Some(subscription::Target::Mirror(to)) => Some((one.prefix, (to.cluster, to.prefix))),

@@ -49,8 +49,8 @@ pub(super) fn settings(neighbours: &Neighbours) -> Settings {
 
 /// Waits until the settings change. Meanwhile ends copies that no client asks about any more.
 async fn changed(neighbours: &Neighbours, followed: &Settings) {
-    let config = &neighbours.0.config;
-    let (mut changes, mut view) = (config.catalogue.access_changes(), config.view.clone());
+    let node = &neighbours.0.node;
+    let (mut changes, mut view) = (node.catalogue.access_changes(), node.view.clone());
     while settings(neighbours) == *followed {
         tokio::select! {
             Ok(()) = changes.changed() => {}
@@ -73,9 +73,9 @@ async fn follow(neighbours: &Neighbours, settings: &Settings) {
             return std::future::pending().await;
         }
     };
-    let config = &neighbours.0.config;
-    let (mut view, mut queues) = (config.view.clone(), config.queues.clone());
-    let mut host = config.advertise.clone();
+    let node = &neighbours.0.node;
+    let (mut view, mut queues) = (node.view.clone(), node.config.queues.clone());
+    let mut host = node.config.advertise.clone();
     loop {
         let problem = follower.turn(neighbours).await;
         set_problem(neighbours, problem);
@@ -94,7 +94,7 @@ async fn follow(neighbours: &Neighbours, settings: &Settings) {
 
 /// Tells clients and the operator what is wrong with the registry. An empty text means that nothing is.
 fn set_problem(neighbours: &Neighbours, problem: String) {
-    let (alerts, what) = (&neighbours.0.config.world.alerts, "the registry fails");
+    let (alerts, what) = (&neighbours.0.node.world.alerts, "the registry fails");
     match problem.is_empty() {
         true => alerts.clear(what),
         false => alerts.raise(what, Alert::warning(About::Registry, what, &problem)),
@@ -116,12 +116,12 @@ async fn begin(neighbours: &Neighbours, [url, _]: &Settings) -> Result<Follower,
         "a registry is set, but no registry key, which clusters need to trust each other: \
          `gossamer config set registry-key FILE`, with the same file in each cluster",
     )?;
-    let config = &neighbours.0.config;
+    let node = &neighbours.0.node;
     let context = RegistryContext {
-        world: config.world.clone(),
+        world: node.world.clone(),
         key: key.clone(),
-        dir: config.dir.join(MEMBER_DIR),
-        port: config.drip.clone(),
+        dir: node.dir.join(MEMBER_DIR),
+        port: node.config.drip.clone(),
     };
     let registry = open(url, context).map_err(|error| error.to_string())?;
     Ok(Follower {
@@ -172,7 +172,7 @@ impl Follower {
         // A name stays taken while the registry lacks its record: otherwise any cluster could take any name once the registry has been
         // emptied.
         let taken = neighbours.taken();
-        if taken.is_empty() && neighbours.0.config.view.borrow().leading {
+        if taken.is_empty() && neighbours.0.node.view.borrow().leading {
             self.write(neighbours).await;
         } else {
             // A node that leads later, or a cluster that gets its name back, then writes at once.
@@ -239,16 +239,16 @@ impl Follower {
 
 impl Neighbours {
     fn now_ms(&self) -> u64 {
-        self.0.config.world.clock.unix_ms()
+        self.0.node.world.clock.unix_ms()
     }
 
     /// Admits guests that have the registry key, if there is one.
     fn let_guests_in(&self) {
-        let config = &self.0.config;
+        let node = &self.0.node;
         let own = self.own(0);
-        let key = config.trust.token().and_then(|_| self.key());
+        let key = node.config.trust.token().and_then(|_| self.key());
         let token = key.and_then(|key| key.guests(&own.name, own.cluster).ok());
-        config.guests.let_in(token);
+        node.guests.let_in(token);
     }
 
     /// Returns an error text if another cluster has this one's name.
@@ -267,18 +267,18 @@ impl Neighbours {
     /// Writes the known clusters to their file, so that they survive a restart. Losing the file does no harm.
     async fn keep(&self) {
         let file = lock(&self.0.known).encode(self.now_ms());
-        let (world, dir) = (self.0.config.world.clone(), self.0.config.dir.clone());
+        let (world, dir) = (self.0.node.world.clone(), self.0.node.dir.clone());
         let written =
-            self.0.config.world.blocking.run(move || folder::replace(&world, &dir, FILE, &file)).await;
+            self.0.node.world.blocking.run(move || folder::replace(&world, &dir, FILE, &file)).await;
         if let Err(error) = written {
             tracing::warn!(%error, "what is known of other clusters could not be saved");
         }
     }
 
     async fn kept(&self, key: &RegistryKey) -> KnownNeighbours {
-        let (world, path) = (self.0.config.world.clone(), self.0.config.dir.join(FILE));
+        let (world, path) = (self.0.node.world.clone(), self.0.node.dir.join(FILE));
         let read =
-            self.0.config.world.blocking.run(move || folder::read_bytes(&world, &path, MAX_FILE_BYTES)).await;
+            self.0.node.world.blocking.run(move || folder::read_bytes(&world, &path, MAX_FILE_BYTES)).await;
         let file = read.ok().flatten().unwrap_or_default();
         KnownNeighbours::decode(Bytes::from(file), self.now_ms(), key)
     }

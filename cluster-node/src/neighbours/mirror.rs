@@ -26,7 +26,7 @@ use gossamer_proto::v1::{self, FileRecord, SendFile};
 use gossamer_world::network::BoxFuture;
 use tokio::sync::Mutex;
 
-use super::send::{CopyProgress, Files, store};
+use super::send::{CopyProgress, store};
 use super::{Neighbours, circle};
 
 /// Number of files that are compared or copied concurrently. Large ones wait for their share of the memory for all copies.
@@ -35,7 +35,6 @@ const PARALLEL_FILES: usize = 16;
 /// A folder of this cluster, and its destination in another cluster.
 pub(crate) struct Mirror {
     neighbours: Neighbours,
-    files: Files,
     prefix: String,
     to: v1::Mirror,
     /// The client in use. After a failure another one is made, as the other cluster may have moved.
@@ -44,8 +43,8 @@ pub(crate) struct Mirror {
 
 impl Mirror {
     /// A mirror that has not connected yet.
-    pub(crate) fn new(neighbours: Neighbours, files: Files, prefix: String, to: v1::Mirror) -> Self {
-        Mirror { neighbours, files, prefix, to, client: Mutex::default() }
+    pub(crate) fn new(neighbours: Neighbours, prefix: String, to: v1::Mirror) -> Self {
+        Mirror { neighbours, prefix, to, client: Mutex::default() }
     }
 
     /// Makes the files with these names in the other cluster equal to those here. The names begin with the prefix.
@@ -74,10 +73,10 @@ impl Mirror {
         after: &str,
         deletes: bool,
     ) -> Result<Option<String>, String> {
-        let (catalogue, prefix) = (self.neighbours.0.config.catalogue.clone(), self.prefix.clone());
+        let (catalogue, prefix) = (self.neighbours.0.node.catalogue.clone(), self.prefix.clone());
         let from = after.to_owned();
         let read = move || catalogue.list(&prefix, &from, LIST_PAGE);
-        let read = self.neighbours.0.config.world.blocking.run(read).await;
+        let read = self.neighbours.0.node.world.blocking.run(read).await;
         let (own, own_more) = read.map_err(|error| error.to_string())?;
         let after = if after.is_empty() { String::new() } else { self.there(after) };
         let list =
@@ -112,10 +111,10 @@ impl Mirror {
     /// Makes these files equal in both clusters. Files that are gone here come last: they may have been renamed, and the other cluster
     /// might have the only copy.
     async fn equal_all(&self, there: &Client, names: BTreeSet<String>) -> Result<(), String> {
-        let catalogue = self.neighbours.0.config.catalogue.clone();
+        let catalogue = self.neighbours.0.node.catalogue.clone();
         let is_gone = move |name: &String| matches!(catalogue.file(name), Ok(None));
         let sort = move || names.into_iter().partition::<Vec<_>, _>(is_gone);
-        let (gone, present) = self.neighbours.0.config.world.blocking.run(sort).await;
+        let (gone, present) = self.neighbours.0.node.world.blocking.run(sort).await;
         for names in [present, gone] {
             let each = names.into_iter().map(|name| self.equal(there, name));
             stream::iter(each).buffer_unordered(PARALLEL_FILES).try_collect::<()>().await?;
@@ -172,7 +171,7 @@ impl Mirror {
         let (cluster, condition) = (self.to.cluster.clone(), Some(condition.into()));
         let send = SendFile { name, cluster, to, condition, ..SendFile::default() };
         let moved = CopyProgress::new();
-        let stored = Box::pin(store(&self.neighbours, &self.files, there, record, &send, &moved)).await;
+        let stored = Box::pin(store(&self.neighbours, there, record, &send, &moved)).await;
         stored.map(drop).map_err(|failure| failure.message)
     }
 
@@ -185,9 +184,9 @@ impl Mirror {
 
     /// Returns the file's current record in this cluster, even if another node is the leader by now.
     async fn record(&self, name: &str) -> Result<Option<FileRecord>, String> {
-        self.files.raft.barrier(RPC).await.map_err(|error| error.to_string())?;
-        let (catalogue, name) = (self.neighbours.0.config.catalogue.clone(), name.to_owned());
-        let read = self.neighbours.0.config.world.blocking.run(move || catalogue.file(&name)).await;
+        self.neighbours.0.node.raft.barrier(RPC).await.map_err(|error| error.to_string())?;
+        let (catalogue, name) = (self.neighbours.0.node.catalogue.clone(), name.to_owned());
+        let read = self.neighbours.0.node.world.blocking.run(move || catalogue.file(&name)).await;
         read.map_err(|error| error.to_string())
     }
 

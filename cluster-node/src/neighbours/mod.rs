@@ -21,64 +21,31 @@ mod send;
 mod stored;
 
 use std::collections::{BTreeMap, VecDeque};
-use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-use gossamer_proto::trust::{Guests, Trust};
 use gossamer_proto::{epoch, v1};
-use gossamer_registry::{KnownNeighbours, MemberPort, Neighbour, Record, RegistryKey, record};
-use gossamer_world::World;
-use tokio::sync::{Semaphore, watch};
+use gossamer_registry::{KnownNeighbours, Neighbour, Record, RegistryKey, record};
+use tokio::sync::Semaphore;
 
 pub(crate) use circle::check as check_circle;
 pub(crate) use mirror::Mirror;
-pub(crate) use ping::{Nodes, ping};
-pub(crate) use send::{Files, send};
+pub(crate) use ping::ping;
+pub(crate) use send::send;
 
+use crate::context::NodeContext;
 use crate::net::own_address::outside;
-use crate::raft::View;
-use crate::storage::catalogue::Catalogue;
 use gossamer_proto::setting::TextSetting;
 
 /// Number of ping ids that are remembered: those of some minutes, even at hundreds of pings a second.
 const MAX_REMEMBERED_PINGS: usize = 65_536;
-
-/// What the node needs to know other clusters.
-#[derive(Clone)]
-pub struct Config {
-    /// The clock, files, connections.
-    pub world: World,
-    /// Folder where the known clusters are kept.
-    pub dir: PathBuf,
-    /// The credentials of this cluster.
-    pub trust: Trust,
-    /// Guests from other clusters, admitted by the registry key.
-    pub guests: Guests,
-    /// This cluster's id.
-    pub cluster_id: Bytes,
-    /// The cluster's name.
-    pub cluster_name: String,
-    /// The cluster's epoch.
-    pub epoch: u64,
-    /// This cluster's queue servers, at the addresses that this node uses.
-    pub queues: watch::Receiver<Vec<String>>,
-    /// The host under which others reach this machine.
-    pub advertise: watch::Receiver<String>,
-    /// The catalogue, which holds the settings.
-    pub catalogue: Arc<Catalogue>,
-    /// Raft's state, which tells whether this node leads.
-    pub view: watch::Receiver<View>,
-    /// Where this machine is reached as a member of a registry without a server, if it is one.
-    pub drip: Option<MemberPort>,
-}
 
 /// The other clusters. Cheap to clone; clones share what they know.
 #[derive(Clone)]
 pub struct Neighbours(Arc<NeighboursInner>);
 
 struct NeighboursInner {
-    config: Config,
+    node: Arc<NodeContext>,
     known: Mutex<KnownNeighbours>,
     /// Why the registry cannot be used. Empty if it can, or if none is set.
     problem: Mutex<String>,
@@ -100,12 +67,12 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 impl Neighbours {
     /// Starts without knowing any other cluster.
-    pub fn new(config: Config) -> Self {
+    pub(crate) fn new(node: Arc<NodeContext>) -> Self {
         let (known, problem, pings, sending) = Default::default();
         let (room, sent, last_settings) =
             (Semaphore::new(send::COPY_MEMORY_MIB), Mutex::default(), Mutex::default());
         Neighbours(Arc::new(NeighboursInner {
-            config,
+            node,
             known,
             problem,
             pings,
@@ -141,7 +108,7 @@ impl Neighbours {
         let guest_token = match record.insecure {
             true => String::new(),
             false => key
-                .filter(|_| self.0.config.trust.token().is_some())?
+                .filter(|_| self.0.node.config.trust.token().is_some())?
                 .guests(&record.name, record.cluster)
                 .ok()?
                 .to_string(),
@@ -155,7 +122,7 @@ impl Neighbours {
     }
 
     fn others(&self) -> Vec<Neighbour> {
-        let (id, name) = (&self.0.config.cluster_id, &self.0.config.cluster_name);
+        let (id, name) = (&self.0.node.member.cluster_id, &self.0.node.member.cluster_name);
         let is_other = |other: &&Neighbour| other.record.cluster != id[..] && other.record.name != *name;
         lock(&self.0.known).all().filter(is_other).cloned().collect()
     }
@@ -182,10 +149,10 @@ impl Neighbours {
         session: Option<[u8; 16]>,
     ) -> Result<gossamer_client::Client, String> {
         let wire = self.to_wire(neighbour, self.key().as_ref()).and_then(gossamer_client::Neighbour::of_wire);
-        let lacking = if self.0.config.trust.token().is_none() { "token" } else { "registry key" };
+        let lacking = if self.0.node.config.trust.token().is_none() { "token" } else { "registry key" };
         let cluster =
             wire.ok_or_else(|| format!("it asks for a proof, but this cluster has no {lacking}"))?;
-        let like = gossamer_client::Config::new(self.0.config.world.clone(), Vec::new());
+        let like = gossamer_client::Config::new(self.0.node.world.clone(), Vec::new());
         let like = gossamer_client::Config { session, ..like };
         cluster.client(like).map_err(|error| error.to_string())
     }
@@ -195,32 +162,32 @@ impl Neighbours {
     }
 
     fn text(&self, setting: TextSetting) -> String {
-        self.0.config.catalogue.text(setting)
+        self.0.node.catalogue.text(setting)
     }
 
     /// Returns the key that seals records and by which guests prove themselves. None if a key is required and none is set.
     fn key(&self) -> Option<RegistryKey> {
         match RegistryKey::of_hex(&self.text(TextSetting::RegistryKey)) {
             Ok(key) => Some(key),
-            Err(_) => self.0.config.trust.token().is_none().then(RegistryKey::open),
+            Err(_) => self.0.node.config.trust.token().is_none().then(RegistryKey::open),
         }
     }
 
     /// Returns the record by which other clusters know this one.
     fn own(&self, beat: u64) -> Record {
-        let config = &self.0.config;
-        let mut queues = outside(&config.queues.borrow(), &config.advertise.borrow());
+        let node = &self.0.node;
+        let mut queues = outside(&node.config.queues.borrow(), &node.config.advertise.borrow());
         queues.truncate(record::QUEUES);
         let mut cluster = [0; 16];
-        let length = config.cluster_id.len().min(16);
-        cluster[..length].copy_from_slice(&config.cluster_id[..length]);
+        let length = node.member.cluster_id.len().min(16);
+        cluster[..length].copy_from_slice(&node.member.cluster_id[..length]);
         Record {
-            name: config.cluster_name.clone(),
+            name: node.member.cluster_name.clone(),
             cluster,
-            epoch: epoch::leader(config.epoch, config.view.borrow().term),
+            epoch: epoch::leader(node.member.epoch, node.view.borrow().term),
             beat,
             queues,
-            insecure: config.trust.token().is_none(),
+            insecure: node.config.trust.token().is_none(),
         }
     }
 }

@@ -9,40 +9,23 @@ use futures_util::future::join_all;
 use gossamer_proto::token;
 use gossamer_proto::v1::{self, ClusterPong, ClusterSilence, Code, Failure, NodePong, Pinged, outcome};
 use gossamer_registry::Neighbour;
-use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::{MAX_REMEMBERED_PINGS, Neighbours, lock};
-use crate::net::peers::Peers;
+use crate::context::NodeContext;
 use crate::raft::View;
 use crate::steal::answer::{Answer, definite};
-use crate::tree::Tree;
 
 /// A node or a cluster that does not answer within this time counts as absent.
 const ABSENT_AFTER: Duration = Duration::from_secs(2);
 /// Part of the deadline that is reserved for the answer.
 const ANSWER_MARGIN: Duration = Duration::from_millis(50);
 
-/// The nodes of this cluster, as its leader reaches them.
-pub(crate) struct Nodes<'a> {
-    /// Their addresses.
-    pub(crate) peers: &'a Peers,
-    /// Knows the nodes that the leader does not serve itself.
-    pub(crate) tree: &'a Tree,
-    /// The leader's own report.
-    pub(crate) report: &'a watch::Receiver<v1::NodeReport>,
-}
-
 /// Answers a ping, and passes it to further clusters if it asks for them.
-pub(crate) async fn ping(
-    neighbours: &Neighbours,
-    nodes: Nodes<'_>,
-    ping: v1::Ping,
-    deadline: Instant,
-) -> Answer {
+pub(crate) async fn ping(neighbours: &Neighbours, ping: v1::Ping, deadline: Instant) -> Answer {
     let began = Instant::now();
-    let view = neighbours.0.config.view.borrow().clone();
-    let own = neighbours.0.config.cluster_name.clone();
+    let view = neighbours.0.node.view.borrow().clone();
+    let own = neighbours.0.node.member.cluster_name.clone();
     if ping.id.len() != 16 || ping.hops == 0 {
         return definite(Code::Invalid, "a ping has an id of 16 bytes and at least one cluster to come to");
     }
@@ -64,11 +47,13 @@ pub(crate) async fn ping(
     let ping_begins = ping.visited.is_empty();
     // The nodes and the other clusters are asked at the same time.
     let deadline = deadline.checked_sub(ANSWER_MARGIN).unwrap_or(deadline);
-    let (nodes, onward) =
-        tokio::join!(nodes.ping(&view, deadline), neighbours.pass(&own, ping, others, deadline));
+    let (nodes, onward) = tokio::join!(
+        ping_nodes(&neighbours.0.node, &view, deadline),
+        neighbours.pass(&own, ping, others, deadline)
+    );
     let pong = ClusterPong {
         name: own,
-        cluster_id: neighbours.0.config.cluster_id.clone(),
+        cluster_id: neighbours.0.node.member.cluster_id.clone(),
         leader: view.id,
         nodes,
         took_us: began.elapsed().as_micros() as u64,
@@ -82,30 +67,27 @@ pub(crate) async fn ping(
     Answer::Done(outcome::Kind::Pinged(Pinged { clusters, silent, unvisited, problem: neighbours.problem() }))
 }
 
-impl Nodes<'_> {
-    /// Asks every member and returns the round-trip times, this node included. Nodes that the leader does not serve itself are asked if
-    /// they have a place in the tree.
-    async fn ping(&self, view: &View, deadline: Instant) -> Vec<NodePong> {
-        let further = self.tree.present();
-        let members: BTreeSet<u64> =
-            view.voters.iter().chain(&view.replicas).chain(&further).copied().collect();
-        let reached = members.into_iter().map(|id| async move {
-            if id == view.id {
-                let addr = self.report.borrow().control_addr.clone();
-                return NodePong { id, addr, ..NodePong::default() };
-            }
-            let addr = self.peers.of(id).map(|address| address.control).unwrap_or_default();
-            let began = Instant::now();
-            let answer = tokio::time::timeout_at(deadline.min(began + ABSENT_AFTER), self.peers.reach(id));
-            let failure = match answer.await {
-                Ok(Ok(())) => String::new(),
-                Ok(Err(why)) => why,
-                Err(_) => "no answer in time".to_owned(),
-            };
-            NodePong { id, addr, round_trip_us: began.elapsed().as_micros() as u64, failure }
-        });
-        join_all(reached).await
-    }
+/// Asks every member and returns the round-trip times, this node included. Nodes that the leader does not serve itself are asked if
+/// they have a place in the tree.
+async fn ping_nodes(node: &NodeContext, view: &View, deadline: Instant) -> Vec<NodePong> {
+    let further = node.tree.present();
+    let members: BTreeSet<u64> = view.voters.iter().chain(&view.replicas).chain(&further).copied().collect();
+    let reached = members.into_iter().map(|id| async move {
+        if id == view.id {
+            let addr = node.own_address.control();
+            return NodePong { id, addr, ..NodePong::default() };
+        }
+        let addr = node.peers.of(id).map(|address| address.control).unwrap_or_default();
+        let began = Instant::now();
+        let answer = tokio::time::timeout_at(deadline.min(began + ABSENT_AFTER), node.peers.reach(id));
+        let failure = match answer.await {
+            Ok(Ok(())) => String::new(),
+            Ok(Err(why)) => why,
+            Err(_) => "no answer in time".to_owned(),
+        };
+        NodePong { id, addr, round_trip_us: began.elapsed().as_micros() as u64, failure }
+    });
+    join_all(reached).await
 }
 
 impl Neighbours {

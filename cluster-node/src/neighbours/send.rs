@@ -16,10 +16,8 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::stored::StoredFile;
 use super::{Neighbours, lock};
-use crate::raft;
 use crate::rights;
 use crate::steal::answer::{Answer, definite};
-use crate::storage::extents::Chunks;
 
 /// How long one request waits for the copy to end.
 const ANSWER_WAIT: Duration = Duration::from_millis(400);
@@ -42,24 +40,8 @@ pub(super) struct RunningCopy {
     _task: AbortOnDropHandle<()>,
 }
 
-/// The files of this cluster.
-pub(crate) struct Files {
-    /// Provides the barrier after which the catalogue is up to date.
-    pub(crate) raft: raft::Handle,
-    /// Chunks of this node.
-    pub(crate) chunks: Arc<Chunks>,
-    /// Has the others.
-    pub(crate) holders: Arc<crate::fetch::Holders>,
-}
-
 /// Returns the progress of a copy, and starts it for the requester `by` if it is not running.
-pub(crate) async fn send(
-    neighbours: &Neighbours,
-    files: Files,
-    send: SendFile,
-    by: u64,
-    deadline: Instant,
-) -> Answer {
+pub(crate) async fn send(neighbours: &Neighbours, send: SendFile, by: u64, deadline: Instant) -> Answer {
     if send.id.len() != 16 || name::check_entry(&send.name).is_err() || name::check_entry(&send.to).is_err() {
         return definite(Code::Invalid, "a copy has an id of 16 bytes and two names");
     }
@@ -67,7 +49,7 @@ pub(crate) async fn send(
     if let Some(sent) = neighbours.sent(&id) {
         return Answer::Done(outcome::Kind::FileSending(sent));
     }
-    let Some((moved, mut ended)) = neighbours.sending(files, send, by) else {
+    let Some((moved, mut ended)) = neighbours.sending(send, by) else {
         let full = Failure::new(Code::Full, format!("{MAX_COPIES} files are being copied to other clusters"));
         return Answer::Refused(full.retry_after(500));
     };
@@ -112,12 +94,7 @@ impl Neighbours {
     }
 
     /// Returns the copy in progress, or starts it. None if there are too many.
-    fn sending(
-        &self,
-        files: Files,
-        send: SendFile,
-        by: u64,
-    ) -> Option<(Arc<CopyProgress>, watch::Receiver<CopyOutcome>)> {
+    fn sending(&self, send: SendFile, by: u64) -> Option<(Arc<CopyProgress>, watch::Receiver<CopyOutcome>)> {
         let mut sending = lock(&self.0.sending);
         if let Some(known) = sending.get_mut(&send.id) {
             known.asked = Instant::now();
@@ -130,9 +107,9 @@ impl Neighbours {
         let (id, moved) = (Bytes::copy_from_slice(&send.id), Arc::new(CopyProgress::new()));
         let (neighbours, heard) = (self.clone(), moved.clone());
         let task = AbortOnDropHandle::new(tokio::spawn(async move {
-            let (catalogue, asked) = (&neighbours.0.config.catalogue, task::Kind::SendFile(send.clone()));
+            let (catalogue, asked) = (&neighbours.0.node.catalogue, task::Kind::SendFile(send.clone()));
             let copied = tokio::select! {
-                copied = Box::pin(copy(&neighbours, &files, &send, &heard)) => copied,
+                copied = Box::pin(copy(&neighbours, &send, &heard)) => copied,
                 why = rights::revoked(catalogue, by, |clients| rights::judge(clients, by, &asked)) => {
                     Err(Failure::new(Code::Refused, why))
                 }
@@ -149,7 +126,7 @@ impl Neighbours {
     /// which a busy cluster may have more often than a large copy could finish.
     pub(super) fn forget_idle(&self) {
         let leads = {
-            let view = self.0.config.view.borrow();
+            let view = self.0.node.view.borrow();
             view.leader == Some(view.id)
         };
         lock(&self.0.sending).retain(|_, sending| leads && sending.asked.elapsed() < IDLE_TIMEOUT);
@@ -158,7 +135,6 @@ impl Neighbours {
 
 async fn copy(
     neighbours: &Neighbours,
-    files: &Files,
     send: &SendFile,
     moved: &CopyProgress,
 ) -> Result<FileSending, Failure> {
@@ -168,8 +144,8 @@ async fn copy(
     // file is still stored only once.
     let session = send.id[..].try_into().ok();
     let there = neighbours.client(&to, session).map_err(|why| Failure::new(Code::Refused, why))?;
-    let record = find(neighbours, files, &send.name).await?;
-    let put = Box::pin(store(neighbours, files, &there, &record, send, moved)).await?;
+    let record = find(neighbours, &send.name).await?;
+    let put = Box::pin(store(neighbours, &there, &record, send, moved)).await?;
     Ok(FileSending {
         done: true,
         version: put.version,
@@ -183,7 +159,6 @@ async fn copy(
 /// Stores a file of this cluster in another one, as soon as there is room for it.
 pub(super) async fn store(
     neighbours: &Neighbours,
-    files: &Files,
     there: &Client,
     record: &FileRecord,
     send: &SendFile,
@@ -200,13 +175,7 @@ pub(super) async fn store(
     };
     let failed = |error: PutError| failure(error.kind(), &format!("{}: {error}", send.cluster));
 
-    let source = StoredFile::new(
-        neighbours.0.config.world.clone(),
-        files.chunks.clone(),
-        files.holders.clone(),
-        record,
-    )
-    .await;
+    let source = StoredFile::new(neighbours.0.node.clone(), record).await;
     let source = source.map_err(|error| Failure::new(Code::Internal, format!("{}: {error}", send.name)))?;
     let put = there.put_like(&send.to, source, options, record, moved).await.map_err(failed)?;
     if !name::is_folder(&send.name) && put.blake3.as_bytes()[..] != record.blake3[..] {
@@ -225,11 +194,11 @@ fn stopping() -> Failure {
 }
 
 /// Returns the file's current record, which reflects every write acknowledged before.
-async fn find(neighbours: &Neighbours, files: &Files, name: &str) -> Result<FileRecord, Failure> {
+async fn find(neighbours: &Neighbours, name: &str) -> Result<FileRecord, Failure> {
     let unavailable = |error: &dyn std::fmt::Display| Failure::new(Code::Unavailable, error.to_string());
-    files.raft.barrier(RPC).await.map_err(|error| unavailable(&error))?;
-    let (catalogue, asked) = (neighbours.0.config.catalogue.clone(), name.to_owned());
-    let record = neighbours.0.config.world.blocking.run(move || catalogue.file(&asked)).await;
+    neighbours.0.node.raft.barrier(RPC).await.map_err(|error| unavailable(&error))?;
+    let (catalogue, asked) = (neighbours.0.node.catalogue.clone(), name.to_owned());
+    let record = neighbours.0.node.world.blocking.run(move || catalogue.file(&asked)).await;
     let record = record.map_err(|error| unavailable(&error))?;
     record.ok_or_else(|| Failure::new(Code::NotFound, format!("there is no file {name:?}")))
 }

@@ -9,21 +9,18 @@ use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{CHUNK_BYTES, STALL};
 use gossamer_proto::patch::Overlay;
 use gossamer_proto::v1::FileRecord;
-use gossamer_world::World;
 use gossamer_world::network::BoxFuture;
 use tokio::time::{Duration, Instant};
 
-use crate::fetch::Holders;
-use crate::storage::extents::{ChunkError, Chunks};
+use crate::context::NodeContext;
+use crate::storage::extents::ChunkError;
 
 /// Pause between two checks whether a missing chunk has arrived.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Reads one chunk after the other from this node's extents or from its assignees, and checks each against its hash.
 pub(super) struct StoredFile {
-    world: World,
-    chunks: Arc<Chunks>,
-    holders: Arc<Holders>,
+    node: Arc<NodeContext>,
     hashes: Vec<Hash>,
     size: u64,
     next: usize,
@@ -32,16 +29,10 @@ pub(super) struct StoredFile {
 
 impl StoredFile {
     /// Creates a source for a file as recorded in the catalogue.
-    pub(super) async fn new(
-        world: World,
-        chunks: Arc<Chunks>,
-        holders: Arc<Holders>,
-        record: &FileRecord,
-    ) -> Result<Self, SourceError> {
+    pub(super) async fn new(node: Arc<NodeContext>, record: &FileRecord) -> Result<Self, SourceError> {
         let damaged = |_| SourceError::Changed("the record of the file is damaged");
         let hashes = Hash::list(&record.chunks).map_err(damaged)?;
-        let mut stored =
-            StoredFile { world, chunks, holders, hashes, size: record.size, next: 0, overlay: None };
+        let mut stored = StoredFile { node, hashes, size: record.size, next: 0, overlay: None };
         if record.depth == 1 {
             let mut named = Vec::new();
             for list in std::mem::take(&mut stored.hashes) {
@@ -76,22 +67,22 @@ impl StoredFile {
     async fn chunk(&self, hash: Hash) -> Result<Bytes, SourceError> {
         let began = Instant::now();
         loop {
-            let chunks = self.chunks.clone();
+            let chunks = self.node.chunks.clone();
             let read = move || match chunks.get_checked(&hash) {
                 Ok(None) | Err(ChunkError::Corrupt(_)) => {
                     Ok((None, chunks.is_missing(&hash)? || chunks.is_elsewhere(&hash)?))
                 }
                 read => read.map(|bytes| (bytes, false)),
             };
-            match self.world.blocking.run(read).await.map_err(io::Error::other)? {
+            match self.node.world.blocking.run(read).await.map_err(io::Error::other)? {
                 (Some(bytes), _) => return Ok(bytes),
                 (None, false) if began.elapsed() > STALL => {
                     return Err(SourceError::Changed(
                         "it was changed or removed while it was copied; try again",
                     ));
                 }
-                (None, true) if self.holders.are_spread() => {
-                    match Box::pin(self.holders.fetch(&[hash])).await.pop() {
+                (None, true) if self.node.holders.are_spread() => {
+                    match Box::pin(self.node.holders.fetch(&[hash])).await.pop() {
                         Some((_, bytes)) => return Ok(bytes),
                         None => tokio::time::sleep(10 * POLL_INTERVAL).await,
                     }

@@ -15,51 +15,24 @@ use gossamer_proto::limits::{
 use gossamer_proto::v1::peer_client::PeerClient;
 use gossamer_proto::v1::peer_server::Peer;
 use gossamer_proto::v1::{self, Code, Failure};
-use gossamer_world::World;
 use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::own_address::OwnAddress;
-use super::peers::Peers;
-use crate::agreement::Agreement;
-use crate::data::ticket::{Grant, Tickets};
-use crate::disk::DiskMonitor;
-use crate::raft::{self, BarrierError};
+use crate::context::NodeContext;
+use crate::data::ticket::Grant;
+use crate::raft::BarrierError;
 use crate::report::Reporter;
-use crate::storage::catalogue::Catalogue;
-use crate::storage::extents::Chunks;
 use crate::storage::position::Position;
 use crate::storage::verify::{self, VerifyError};
 use crate::write;
 
 /// Serves the calls that other nodes make to this one.
-#[derive(Clone)]
-pub struct Service {
-    /// Sockets, files, clock, randomness.
-    pub world: World,
-    /// Raft, for the read index.
-    pub raft: raft::Handle,
-    /// Connections to the other nodes, to compare their links.
-    pub peers: Peers,
+pub(crate) struct Service {
+    pub node: Arc<NodeContext>,
     /// Uploads, for seals.
     pub write: write::Handle,
-    /// The catalogue as applied on this node.
-    pub catalogue: Arc<Catalogue>,
-    /// Chunks of this node.
-    pub chunks: Arc<Chunks>,
-    /// Its share of the bulk chunks.
-    pub spread: Arc<crate::spread::Spread>,
-    /// Issues tickets for the data port.
-    pub tickets: Arc<Tickets>,
-    /// Makes this node's report.
     pub reporter: Reporter,
-    /// Probes the disk.
-    pub disk: DiskMonitor,
-    /// The level to which this node agrees.
-    pub agreement: Agreement,
-    /// Address of this node's data port.
-    pub own_address: OwnAddress,
     /// Receives the epoch in which this node is to go on alone.
     pub recovery: watch::Sender<Option<u64>>,
 }
@@ -77,15 +50,15 @@ impl Peer for Service {
         &self,
         request: Request<Streaming<v1::ReadIndexRequest>>,
     ) -> Answer<Self::ReadIndexStream> {
-        Ok(Response::new(Box::pin(self.raft.serve_read_index(request.into_inner()))))
+        Ok(Response::new(Box::pin(self.node.raft.serve_read_index(request.into_inner()))))
     }
 
     async fn receive(&self, request: Request<v1::ReceiveRequest>) -> Answer<v1::ReceiveAnswer> {
         let upload_id = request.into_inner().upload_id;
         let upload_id =
             <[u8; 16]>::try_from(upload_id.as_ref()).map_err(|_| invalid("an upload id has 16 bytes"))?;
-        let ticket = self.tickets.issue(&Grant::Receive { upload_id });
-        Ok(Response::new(v1::ReceiveAnswer { ticket, data_addr: self.own_address.data() }))
+        let ticket = self.node.tickets.issue(&Grant::Receive { upload_id });
+        Ok(Response::new(v1::ReceiveAnswer { ticket, data_addr: self.node.own_address.data() }))
     }
 
     async fn seal(&self, request: Request<v1::SealRequest>) -> Answer<v1::SealAnswer> {
@@ -98,8 +71,8 @@ impl Peer for Service {
         if hashes.len() > HAVE_HASHES {
             return Err(invalid("too many hashes in one offer"));
         }
-        let chunks = self.chunks.clone();
-        let held = self.world.blocking.run(move || -> Result<Vec<Hash>, Status> {
+        let chunks = self.node.chunks.clone();
+        let held = self.node.world.blocking.run(move || -> Result<Vec<Hash>, Status> {
             if pins {
                 chunks.pin(&hashes).map_err(internal)?;
             }
@@ -112,10 +85,10 @@ impl Peer for Service {
             Ok(held)
         });
         let held = Hash::join(&held.await?);
-        let ticket = self.tickets.issue(&Grant::Read { list: Hash::of(&held) });
+        let ticket = self.node.tickets.issue(&Grant::Read { list: Hash::of(&held) });
         Ok(Response::new(v1::OfferAnswer {
             ticket,
-            data_addr: self.own_address.data(),
+            data_addr: self.node.own_address.data(),
             held,
             together: QUESTION_CHUNKS as u32,
         }))
@@ -124,25 +97,25 @@ impl Peer for Service {
     async fn state(&self, request: Request<v1::StateRequest>) -> Answer<v1::StateAnswer> {
         let v1::StateRequest { settled, probe_disk, chunks, wants_placement } = request.into_inner();
         if wants_placement {
-            self.spread.plan_due.notify_one();
+            self.node.spread.plan_due.notify_one();
         }
         if probe_disk {
-            let probed = tokio::time::timeout(RPC, self.disk.probe()).await;
+            let probed = tokio::time::timeout(RPC, self.node.disk.probe()).await;
             probed.map_err(|_| Status::deadline_exceeded("the disk has not answered"))?;
         }
-        self.disk.recheck_if_full().await;
+        self.node.disk.recheck_if_full().await;
         // A node whose disk hangs cannot settle, and the leader has to learn why.
-        let hangs = self.disk.status().borrow().hangs();
+        let hangs = self.node.disk.status().borrow().hangs();
         let applied_index = if hangs { 0 } else { self.settle(settled).await? };
         // The leader asks in order to decide about voters, so the answer must contain the current state, not that of the last heartbeat.
         let mut report = self.reporter.now();
         report.applied_index = applied_index;
-        report.missing_chunks = self.chunks.missing_count();
+        report.missing_chunks = self.node.chunks.missing_count();
         Ok(Response::new(v1::StateAnswer {
             lacking: self.lacking(&chunks).await?,
             report: Some(report),
-            collect_number: self.catalogue.collect_number(),
-            digest: self.catalogue.digest().to_vec().into(),
+            collect_number: self.node.catalogue.collect_number(),
+            digest: self.node.catalogue.digest().to_vec().into(),
         }))
     }
 
@@ -170,22 +143,22 @@ impl Peer for Service {
     async fn recover(&self, request: Request<v1::RecoverRequest>) -> Answer<v1::RecoverAnswer> {
         let v1::RecoverRequest { committed, begin, epoch } = request.into_inner();
         let known = committed.into_iter().take(2 * VOTERS_KNOWN).map(Position::from).collect();
-        let (held, last) = self.raft.held(known).await.map_err(internal)?;
-        let held = held.max(self.raft.confirmed()).max(self.raft.view().borrow().applied);
+        let (held, last) = self.node.raft.held(known).await.map_err(internal)?;
+        let held = held.max(self.node.raft.confirmed()).max(self.node.view.borrow().applied);
         let epoch = if begin { self.go_on_alone(epoch).await? } else { 0 };
         Ok(Response::new(v1::RecoverAnswer {
             held: held.map(Into::into),
             last: last.map(Into::into),
-            missing_chunks: self.chunks.missing_count(),
+            missing_chunks: self.node.chunks.missing_count(),
             epoch,
-            placement: Some(v1::Placement::clone(&self.catalogue.placement())),
+            placement: Some(v1::Placement::clone(&self.node.catalogue.placement())),
         }))
     }
 
     async fn level(&self, request: Request<v1::LevelRequest>) -> Answer<v1::LevelAnswer> {
         let wish =
             Wish::of_name(&request.into_inner().wish).ok_or_else(|| invalid("there is no such level"))?;
-        self.agreement.decide(wish).await.map_err(internal)?;
+        self.node.agreement.decide(wish).await.map_err(internal)?;
         Ok(Response::new(v1::LevelAnswer {}))
     }
 
@@ -196,9 +169,9 @@ impl Peer for Service {
         let (progress, mut from_verify) = mpsc::channel(4);
         let v1::VerifyRequest { index, digest_only } = request.into_inner();
         tokio::spawn(verify::run(
-            self.world.clone(),
-            self.catalogue.clone(),
-            self.chunks.clone(),
+            self.node.world.clone(),
+            self.node.catalogue.clone(),
+            self.node.chunks.clone(),
             verify::Request { index, digest_only },
             progress,
         ));
@@ -218,8 +191,8 @@ impl Service {
     async fn lacking(&self, hashes: &[u8]) -> Result<bytes::Bytes, Status> {
         let mut hashes = Hash::list(hashes).map_err(|error| Status::invalid_argument(error.to_string()))?;
         if !hashes.is_empty() {
-            let chunks = self.chunks.clone();
-            let lacking = self.world.blocking.run(move || chunks.lacking(&hashes)).await;
+            let chunks = self.node.chunks.clone();
+            let lacking = self.node.world.blocking.run(move || chunks.lacking(&hashes)).await;
             hashes = lacking.map_err(|error| Status::internal(error.to_string()))?;
         }
         Ok(Hash::join(&hashes))
@@ -228,7 +201,7 @@ impl Service {
     /// Makes this node go on alone in an epoch after `last`, and returns that new epoch. Refuses if a leader still has a majority.
     async fn go_on_alone(&self, last: u64) -> Result<u64, Status> {
         // A node that lags has a leader, too.
-        match self.raft.barrier(LEADER_SEARCH_TIMEOUT).await {
+        match self.node.raft.barrier(LEADER_SEARCH_TIMEOUT).await {
             Err(BarrierError::NoLeader(_)) => {}
             Err(error @ BarrierError::Stopped(_)) => return Err(internal(error)),
             Ok(_) | Err(BarrierError::Late) => {
@@ -236,8 +209,8 @@ impl Service {
                 return Err(Failure::new(Code::Refused, why).into());
             }
         }
-        let last = self.peers.target(0).epoch.map_or(last, |own| own.max(last));
-        let next = epoch::next(last, self.world.random.number());
+        let last = self.node.peers.target(0).epoch.map_or(last, |own| own.max(last));
+        let next = epoch::next(last, self.node.world.random.number());
         let mut epoch = next;
         // If this was ordered before, that epoch stays.
         self.recovery.send_modify(|ordered| epoch = *ordered.get_or_insert(next));
@@ -247,8 +220,9 @@ impl Service {
     /// Returns how long the node takes to send a sample, at most `limit`. None if it does not answer.
     async fn sample_from(&self, node: u64, limit: Duration) -> Option<Duration> {
         // Connects first, because the time for that is not part of the measurement.
-        tokio::time::timeout(SAMPLE, self.peers.reach(node)).await.ok()?.ok()?;
-        let mut peer = PeerClient::with_interceptor(self.peers.channel(node)?, self.peers.target(node));
+        tokio::time::timeout(SAMPLE, self.node.peers.reach(node)).await.ok()?.ok()?;
+        let mut peer =
+            PeerClient::with_interceptor(self.node.peers.channel(node)?, self.node.peers.target(node));
         let began = tokio::time::Instant::now();
         if let Ok(answer) = tokio::time::timeout(limit, peer.sample(v1::SampleRequest {})).await {
             answer.ok()?;
@@ -260,14 +234,14 @@ impl Service {
     /// For entry 0 it does neither. Returns the entry up to which that is true: entries applied during the sync may name chunks that
     /// arrived too late for it.
     async fn settle(&self, index: u64) -> Result<u64, Status> {
-        let applied = || self.raft.view().borrow().applied.map_or(0, |at| at.index);
+        let applied = || self.node.view.borrow().applied.map_or(0, |at| at.index);
         if index == 0 {
             return Ok(applied());
         }
         // If this times out, the answer says how far the node is.
-        let _ = tokio::time::timeout(RPC / 2, self.raft.applied(index)).await;
-        let (settled, chunks) = (applied(), self.chunks.clone());
-        self.world.blocking.run(move || chunks.sync()).await.map_err(internal)?;
+        let _ = tokio::time::timeout(RPC / 2, self.node.raft.applied(index)).await;
+        let (settled, chunks) = (applied(), self.node.chunks.clone());
+        self.node.world.blocking.run(move || chunks.sync()).await.map_err(internal)?;
         Ok(settled)
     }
 }

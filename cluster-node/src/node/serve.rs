@@ -17,11 +17,14 @@ use tokio_util::sync::CancellationToken;
 use super::{Lacks, Node, RunError, recover, standing};
 use crate::backup::ServingNode;
 use crate::enter::{EnterError, Expulsion};
+use crate::lead::Lead;
 use crate::lead::succession::Reason;
 use crate::net::data_ports;
+use crate::net::service::Service;
 use crate::raft::BarrierError;
 use crate::storage::kv::backend::Backend;
 use crate::storage::{collect, repair, scrub, trim_log, undo_space, watchdog};
+use crate::topics::Topics;
 use crate::{access, data, fetch, lead, read, report, steal, topics};
 
 /// Number of queue servers that may hand out all offered credits at the same time.
@@ -35,21 +38,22 @@ impl Node {
         data: Bound,
         shutdown: CancellationToken,
     ) -> Result<(), RunError> {
+        let node = &self.context;
         let stop = CancellationToken::new();
         let mut work = JoinSet::new();
         let mut server = std::pin::pin!(self.spawn(&mut work, control, data, &stop));
-        let offer = self.config.backup.offer(ServingNode {
-            raft: self.raft.clone(),
-            catalogue: self.storage.catalogue.clone(),
-            chunks: self.storage.chunks.clone(),
-            holders: self.holders.clone(),
-            epoch: self.member.epoch,
+        let offer = node.config.backup.offer(ServingNode {
+            raft: node.raft.clone(),
+            catalogue: node.catalogue.clone(),
+            chunks: node.chunks.clone(),
+            holders: node.holders.clone(),
+            epoch: node.member.epoch,
         });
         let ended = tokio::select! {
             biased;
             // This comes first, because Raft fails for the same reason.
-            found = self.raft.diverged() => Err(RunError::Diverged(found)),
-            lacks = self.detector.set_back(&self.raft, &self.admission, &self.member) => {
+            found = node.raft.diverged() => Err(RunError::Diverged(found)),
+            lacks = self.detector.set_back(&node.raft, &self.admission, &node.member) => {
                 Err(RunError::SetBack(lacks))
             }
             epoch = recover::ordered(&self.recovery) => Err(RunError::Recovery(epoch)),
@@ -70,12 +74,12 @@ impl Node {
             // The node waits for nothing here: until the error is noted, the next start would trust files that may be damaged.
             stop.cancel();
             // Noting the error may hang on this disk.
-            self.raft.withdraw();
+            node.raft.withdraw();
             return ended;
         }
         // The node serves until another one leads, because the others have to reach it for that.
         tokio::select! {
-            _ = self.succession.hand_over(Reason::Stopping) => {}
+            _ = node.succession.hand_over(Reason::Stopping) => {}
             _ = server.as_mut() => {}
         }
         stop.cancel();
@@ -96,57 +100,60 @@ impl Node {
         data: Bound,
         stop: &CancellationToken,
     ) -> impl Future<Output = Result<(), tonic::transport::Error>> + use<> {
+        let node = &self.context;
         // Each queue server may hand out all the credits that it was offered. With more than [`MAX_BUSY_QUEUE_SERVERS`] queue servers, the
         // channel is the limit.
         let (leader_claims, leader_tasks) =
             mpsc::channel(limits::LEADER_CREDITS as usize * MAX_BUSY_QUEUE_SERVERS);
         let (read_claims, read_tasks) = mpsc::channel(limits::READ_CREDITS as usize * MAX_BUSY_QUEUE_SERVERS);
-        work.spawn(self.disk.clone().run(self.storage.gate.clone(), stop.clone()));
-        work.spawn(self.storage.disks.clone().run(self.storage.chunks.clone(), stop.clone()));
+        work.spawn(node.disk.clone().run(self.storage.gate.clone(), stop.clone()));
+        work.spawn(self.storage.disks.clone().run(node.chunks.clone(), stop.clone()));
         work.spawn(report::run(self.reporter.clone(), stop.clone()));
-        let data = data.with_guests(self.guests.clone()).with_plain_chunks(self.plain_chunks());
+        let data = data.with_guests(node.guests.clone()).with_plain_chunks(self.plain_chunks());
         work.spawn(data::run(data, self.data_config(), stop.clone()));
-        work.spawn(lead::run(self.lead(), leader_tasks, stop.clone()));
-        work.spawn(read::run(self.read_config(), read_tasks, stop.clone()));
+        let lead =
+            Lead::new(node.clone(), self.write.clone(), self.neighbours.clone(), self.reporter.clone());
+        work.spawn(lead::run(lead, leader_tasks, stop.clone()));
+        let reads = read::Server::new(node.clone(), self.neighbours.clone(), self.reporter.clone());
+        work.spawn(read::run(reads, read_tasks, stop.clone()));
         work.spawn(steal::run(self.steal_config(leader_claims, read_claims), stop.clone()));
-        work.spawn(collect::run(self.config.world.clone(), self.storage.chunks.clone(), stop.clone()));
-        let (catalogue, chunks) = (self.storage.catalogue.clone(), self.storage.chunks.clone());
-        work.spawn(undo_space::run(self.config.world.clone(), catalogue, chunks, stop.clone()));
-        let (storage, blocking) = (self.storage.clone(), self.config.world.blocking);
+        work.spawn(collect::run(node.world.clone(), node.chunks.clone(), stop.clone()));
+        let (catalogue, chunks) = (node.catalogue.clone(), node.chunks.clone());
+        work.spawn(undo_space::run(node.world.clone(), catalogue, chunks, stop.clone()));
+        let (storage, blocking) = (self.storage.clone(), node.world.blocking);
         work.spawn(trim_log::run(storage, blocking, self.scrub.cut.clone(), stop.clone()));
         work.spawn(scrub::run(self.scrub.clone(), stop.clone()));
-        work.spawn(self.agreement.clone().count(stop.clone()));
-        work.spawn(data_ports::run(self.peers.clone(), self.reporter.clone(), stop.clone()));
+        work.spawn(node.agreement.clone().count(stop.clone()));
+        work.spawn(data_ports::run(node.peers.clone(), self.reporter.clone(), stop.clone()));
         work.spawn(access::run(self.access_config(), stop.clone()));
-        if let Some(link) = self.config.exposure.clone() {
-            let (tree, peers) = (self.tree.clone(), self.peers.clone());
-            work.spawn(link.run(self.member.node_id, self.exposure(), tree, peers, stop.clone()));
+        if let Some(link) = node.config.exposure.clone() {
+            let (tree, peers) = (node.tree.clone(), node.peers.clone());
+            work.spawn(link.run(node.member.node_id, node.exposure.clone(), tree, peers, stop.clone()));
         }
-        if self.config.neighbours {
+        if node.config.neighbours {
             work.spawn(self.neighbours.clone().run(stop.clone()));
         }
-        let others = fetch::RepairSource::new(
-            self.channels.clone(),
-            self.peers.clone(),
-            self.tree.clone(),
-            self.holders.clone(),
-        );
-        let (world, chunks) = (self.config.world.clone(), self.storage.chunks.clone());
-        work.spawn(repair::run(world, chunks, Arc::new(others), stop.clone()));
-        work.spawn(self.spread.clone().run(self.config.witness.clone(), stop.clone()));
-        work.spawn(self.tree.clone().run(stop.clone()));
-        if let Some(broker) = &self.config.broker {
-            work.spawn(topics::run(broker.clone(), self.topics(), stop.clone()));
+        let others = Arc::new(fetch::RepairSource::new(node.clone()));
+        work.spawn(repair::run(node.world.clone(), node.chunks.clone(), others, stop.clone()));
+        work.spawn(node.spread.clone().run(node.config.witness.clone(), stop.clone()));
+        work.spawn(node.tree.clone().run(stop.clone()));
+        if let Some(broker) = &node.config.broker {
+            work.spawn(topics::run(broker.clone(), Topics::new(node.clone()), stop.clone()));
         }
-        work.spawn(self.raft.clone().refill(stop.clone()));
-        let (storage, standing) = (self.storage.clone(), self.config.standing.clone());
-        work.spawn(standing::run(self.raft.clone(), storage, standing, stop.clone()));
-        let expect = Expect(self.peers.target(self.member.node_id));
-        let raft = self.raft.service().server();
-        let peer = PeerServer::new(self.peer_service())
+        work.spawn(node.raft.clone().refill(stop.clone()));
+        work.spawn(standing::run(node.clone(), stop.clone()));
+        let expect = Expect(node.peers.target(node.member.node_id));
+        let raft = node.raft.service().server();
+        let service = Service {
+            node: node.clone(),
+            write: self.write.clone(),
+            reporter: self.reporter.clone(),
+            recovery: self.recovery.clone(),
+        };
+        let peer = PeerServer::new(service)
             .max_decoding_message_size(limits::MESSAGE_BYTES)
             .max_encoding_message_size(limits::MESSAGE_BYTES);
-        let (broker, expected) = (self.config.broker.clone(), expect.clone());
+        let (broker, expected) = (node.config.broker.clone(), expect.clone());
         let incoming = control.incoming_after(move |accepted| {
             // A caller at this port can write into the log.
             accepted.origin().token.end_when_replaced();
@@ -165,20 +172,20 @@ impl Node {
             .layer(tonic::service::InterceptorLayer::new(expect))
             .add_service(raft)
             .add_service(peer)
-            .add_optional_service(self.config.exposure.clone().map(FloatingAddressServer::new))
-            .add_service(TreeServer::new(self.tree.clone()))
+            .add_optional_service(node.config.exposure.clone().map(FloatingAddressServer::new))
+            .add_service(TreeServer::new(node.tree.clone()))
             .serve_with_incoming_shutdown(incoming, stopped.cancelled_owned())
     }
 
     /// Resolves when this node must not go on as a member.
     async fn expelled(&self) -> Expulsion {
-        let view = self.raft.view();
+        let node = &self.context;
         loop {
-            let leads = || view.borrow().leading;
-            let expelled = self.admission.expelled(&self.member, leads, self.member_status.subscribe()).await;
+            let leads = || node.view.borrow().leading;
+            let expelled = self.admission.expelled(&node.member, leads, self.member_status.subscribe()).await;
             let Expulsion::LaterEpoch(epoch) = expelled else { return expelled };
             // The queue servers that were asked may know only the recovered nodes.
-            match self.raft.barrier(limits::RPC).await {
+            match node.raft.barrier(limits::RPC).await {
                 Err(BarrierError::NoLeader(_)) => return expelled,
                 // Raft has stopped, and another branch of `serve` ends the node for that reason.
                 Err(BarrierError::Stopped(_)) => return std::future::pending().await,
@@ -194,7 +201,7 @@ impl Node {
             error = self.storage.log.failed() => format!("the log: {error}"),
             error = self.storage.chunks.failed() => format!("the extents: {error}"),
             why = self.storage.snapshots.failed() => format!("a snapshot: {why}"),
-            why = self.raft.stopped() => why,
+            why = self.context.raft.stopped() => why,
             why = self.scrub.progress.failed() => why,
             why = watchdog::hung(|| self.storage.gate.write_activity()) => why,
         }

@@ -1,30 +1,26 @@
 //! Finds out when a started node has everything that its cluster has.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use gossamer_proto::limits::{BEAT, RPC};
 use gossamer_proto::standing::Standing;
-use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use crate::raft::{self, BarrierError, View};
-use crate::storage::open::Storage;
+use crate::context::NodeContext;
+use crate::raft::{BarrierError, View};
 
 /// How often missing chunks are counted.
 const COUNT_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Keeps `into` up to date until `stop`.
-pub(super) async fn run(
-    raft: raft::Handle,
-    storage: Storage,
-    into: watch::Sender<Standing>,
-    stop: CancellationToken,
-) {
-    stop.run_until_cancelled(follow(&raft, &storage, &into)).await;
+/// Keeps the standing in the node's configuration up to date until `stop`.
+pub(super) async fn run(node: Arc<NodeContext>, stop: CancellationToken) {
+    stop.run_until_cancelled(follow(&node)).await;
 }
 
-async fn follow(raft: &raft::Handle, storage: &Storage, into: &watch::Sender<Standing>) {
-    while let Err(error) = raft.barrier(RPC).await {
+async fn follow(node: &NodeContext) {
+    let into = &node.config.standing;
+    while let Err(error) = node.raft.barrier(RPC).await {
         into.send_replace(match error {
             BarrierError::NoLeader(_) => Standing::Leaderless("a leader".to_owned()),
             BarrierError::Late | BarrierError::Stopped(_) => {
@@ -34,9 +30,9 @@ async fn follow(raft: &raft::Handle, storage: &Storage, into: &watch::Sender<Sta
         tokio::time::sleep(BEAT).await;
     }
     // Everything that this node may have confirmed before its last stop is applied again, so earlier Collects can free none of it any more.
-    storage.chunks.replayed();
+    node.chunks.replayed();
     loop {
-        into.send_replace(standing(&raft.view().borrow(), storage.chunks.missing_count()));
+        into.send_replace(standing(&node.view.borrow(), node.chunks.missing_count()));
         tokio::time::sleep(COUNT_INTERVAL).await;
     }
 }

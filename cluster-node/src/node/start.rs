@@ -1,7 +1,6 @@
 //! Puts the parts of a node together. Only Raft is started here.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
 
 use bytes::Bytes;
 use gossamer_proto::channel::Channels;
@@ -16,6 +15,7 @@ use super::{Node, RunError};
 use crate::agreement::Agreement;
 use crate::agreement::others::Others;
 use crate::config::Config;
+use crate::context::NodeContext;
 use crate::data::ticket::Tickets;
 use crate::disk::DiskMonitor;
 use crate::enter::AdmissionClient;
@@ -23,7 +23,7 @@ use crate::fetch::Holders;
 use crate::folder::Folder;
 use crate::identity::{Former, Member};
 use crate::lead::succession::Succession;
-use crate::neighbours::{self, Neighbours};
+use crate::neighbours::Neighbours;
 use crate::net::peers::{Cluster, Peers};
 use crate::net::reported_queues::ReportedQueues;
 use crate::report::Reporter;
@@ -32,7 +32,7 @@ use crate::storage::copies::Copies;
 use crate::storage::open::{OpenError, Storage};
 use crate::storage::scrub;
 use crate::tree::{self, Tree};
-use crate::{exposure, raft, report, write};
+use crate::{exposure, raft, write};
 
 impl Node {
     pub(super) async fn start(
@@ -44,7 +44,6 @@ impl Node {
         channels: Channels,
         admission: AdmissionClient,
     ) -> Result<Self, RunError> {
-        let own_address = admission.own_address.clone();
         let detector = SetBackDetector::new(folder, &storage, &member, &admission);
         let peers =
             Peers::new(channels.clone(), Cluster { id: member.cluster_id.clone(), epoch: member.epoch });
@@ -85,120 +84,68 @@ impl Node {
         };
         let spread =
             Spread::new(copies, config.provision.clone(), config.world.blocking, raft.clone(), peers.clone());
-        let holders =
-            Holders::new(member.node_id, channels.clone(), peers.clone(), storage.catalogue.clone());
         let disk = DiskMonitor::new(config.world.blocking, storage.chunks.clone(), calls);
         let succession =
             Succession::new(raft.clone(), peers.clone(), storage.catalogue.clone(), disk.clone());
-        let tickets = Arc::new(Tickets::new(&config.world));
-        let proposer = raft::Proposer::new(config.world.clone(), Arc::new(raft.clone()));
-        let write = write::Handle::new(write::Config {
+        let context = Arc::new(NodeContext {
             world: config.world.clone(),
-            channels: channels.clone(),
-            raft: raft.clone(),
-            proposer: proposer.clone(),
+            dir: folder.dir().to_owned(),
             catalogue: storage.catalogue.clone(),
             chunks: storage.chunks.clone(),
-            peers: peers.clone(),
-            holders: holders.clone(),
-            spread: spread.clone(),
-            tickets: tickets.clone(),
-            succession: succession.clone(),
-            own_address: own_address.clone(),
+            changes: storage.changes.clone(),
+            exposure: exposure::Reader::new(storage.catalogue.clone(), &member.cluster_name, &config.trust),
+            view: raft.view(),
+            proposer: raft::Proposer::new(config.world.clone(), Arc::new(raft.clone())),
+            agreement: Agreement::new(&config.world, folder),
+            others: Others::default(),
+            own_address: admission.own_address.clone(),
+            reported: ReportedQueues::new(config.told.clone()),
+            guests: Guests::default(),
+            tickets: Arc::new(Tickets::new(&config.world)),
+            holders: Holders::new(member.node_id, channels.clone(), peers.clone(), storage.catalogue.clone()),
+            config,
+            member,
+            disk,
+            raft,
+            succession,
+            tree,
+            channels,
+            peers,
+            spread,
         });
-        let (served, led) = (Arc::<AtomicU64>::default(), Arc::<AtomicU64>::default());
-        let reported = ReportedQueues::new(config.told.clone());
-        let (agreement, others) = (Agreement::new(&config.world, folder), Others::default());
         let scrub = scrub::Scrub {
-            world: config.world.clone(),
+            world: context.world.clone(),
             dir: folder.dir().to_owned(),
             catalogue: storage.catalogue.clone(),
             chunks: storage.chunks.clone(),
             snapshots: storage.snapshots.clone(),
             log: storage.log.clone(),
-            cut: Arc::new(raft.clone()),
+            cut: Arc::new(context.raft.clone()),
             progress: Arc::default(),
             stepping: Arc::default(),
         };
-        let sources = report::Sources {
-            world: config.world.clone(),
-            disk: disk.status(),
-            fixed: NodeReport {
-                pid: std::process::id(),
-                version: env!("CARGO_PKG_VERSION").to_owned(),
-                storage_id: Bytes::copy_from_slice(&folder.identity().storage_id),
-                replaces: folder.identity().replaces.iter().map(Former::report).collect(),
-                run: folder.identity().run,
-                process: admission.process.clone(),
-                knows: level::in_message(folder.format().highest()),
-                page_port: config.page.map_or(0, |(port, _)| port.into()),
-                page_encrypted: config.page.is_some_and(|(_, is_encrypted)| is_encrypted),
-                host_name: config.world.host_name(),
-                ..NodeReport::default()
-            },
-            own_address: own_address.clone(),
-            view: raft.view(),
-            raft: raft.clone(),
-            catalogue: storage.catalogue.clone(),
-            chunks: storage.chunks.clone(),
-            disks: storage.disks.clone(),
-            spread: spread.clone(),
-            served: served.clone(),
-            led: led.clone(),
-            services: config.exposure.clone().map(|link| {
-                (link, exposure::Reader::new(storage.catalogue.clone(), &member.cluster_name, &config.trust))
-            }),
-            scrub: scrub.progress.clone(),
-            tree: tree.clone(),
-            peers: peers.clone(),
-            reported: reported.clone(),
-            agreement: agreement.clone(),
-            others: others.clone(),
-            broker: config.broker.clone(),
-            backup_progress: config.backup.progress.subscribe(),
+        let fixed = NodeReport {
+            pid: std::process::id(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            storage_id: Bytes::copy_from_slice(&folder.identity().storage_id),
+            replaces: folder.identity().replaces.iter().map(Former::report).collect(),
+            run: folder.identity().run,
+            process: admission.process.clone(),
+            knows: level::in_message(folder.format().highest()),
+            page_port: context.config.page.map_or(0, |(port, _)| port.into()),
+            page_encrypted: context.config.page.is_some_and(|(_, is_encrypted)| is_encrypted),
+            host_name: context.world.host_name(),
+            ..NodeReport::default()
         };
-        let guests = Guests::default();
-        let neighbours = Neighbours::new(neighbours::Config {
-            world: config.world.clone(),
-            dir: folder.dir().to_owned(),
-            trust: config.trust.clone(),
-            guests: guests.clone(),
-            cluster_id: member.cluster_id.clone(),
-            cluster_name: member.cluster_name.clone(),
-            epoch: member.epoch,
-            queues: config.queues.clone(),
-            advertise: config.advertise.clone(),
-            catalogue: storage.catalogue.clone(),
-            view: raft.view(),
-            drip: config.drip.clone(),
-        });
-        let reporter = Reporter::new(sources);
-        spread.follow_reports(reporter.latest());
+        let reporter = Reporter::new(context.clone(), fixed, storage.disks.clone(), scrub.progress.clone());
+        context.spread.follow_reports(reporter.latest());
         Ok(Node {
-            config,
+            write: write::Handle::new(context.clone()),
+            neighbours: Neighbours::new(context.clone()),
+            context,
             storage,
-            member,
-            channels,
-            peers,
-            holders,
-            spread,
-            reported,
-            agreement,
-            others,
-            raft,
-            proposer,
-            write,
-            tickets,
-            served,
-            led,
             reporter,
-            disk,
-            succession,
             scrub,
-            guests,
-            neighbours,
-            tree,
-            own_address,
             admission,
             detector,
             member_status: watch::Sender::default(),

@@ -18,7 +18,9 @@ impl Server {
         if by == MEMBER {
             return None;
         }
-        let Some(access) = self.catalogue.access() else { return Some(unavailable("no catalogue here yet")) };
+        let Some(access) = self.node.catalogue.access() else {
+            return Some(unavailable("no catalogue here yet"));
+        };
         access.clients.check(by, Rights::READ, EVERYTHING).err()?;
         // A program that is older than client keys names no file.
         if let Err(missing) = access.clients.check(by, Rights::READ, &serve.name) {
@@ -37,9 +39,10 @@ impl Server {
     /// Whether the file has these chunks, or had them in the version that is being read. None if that cannot be told here.
     fn belong(&self, serve: &Serve, hashes: &[Hash]) -> Result<Option<bool>, BackendError> {
         let contains = |record: FileRecord| self.contains(&record, serve.first, hashes);
-        let mut verdict = self.catalogue.file(&serve.name)?.map_or(Some(false), contains);
+        let mut verdict = self.node.catalogue.file(&serve.name)?.map_or(Some(false), contains);
         if verdict != Some(true) {
             for record in self
+                .node
                 .catalogue
                 .former_records(&serve.name, Some(serve.version).filter(|version| *version > 0))?
             {
@@ -68,7 +71,7 @@ impl Server {
             let (chunk, at) = (at / HASHES_PER_CHUNK, at % HASHES_PER_CHUNK);
             if chunk != list.0 {
                 let Some(holds) = named.get(chunk).filter(|_| record.depth == 1) else { return Some(false) };
-                let bytes = self.chunks.get_checked(holds).ok().flatten()?;
+                let bytes = self.node.chunks.get_checked(holds).ok().flatten()?;
                 list = (chunk, Hash::list(&bytes).ok()?);
             }
             if list.1.get(at) != Some(hash) {

@@ -19,15 +19,15 @@ pub(super) struct Referral {
 impl Server {
     /// Returns the chunks of an answer that this node lacks. If there are any, adds a ticket for the others. Blocks.
     pub(super) fn split_off_absent(&self, answer: &mut Answer) -> Vec<Hash> {
-        let Some(serving) = serving(answer).filter(|_| self.catalogue.placement().is_selective()) else {
+        let Some(serving) = serving(answer).filter(|_| self.node.catalogue.placement().is_selective()) else {
             return Vec::new();
         };
         let hashes = Hash::list(&serving.hashes).unwrap_or_default();
         let (here, absent): (Vec<Hash>, Vec<Hash>) =
-            hashes.iter().partition(|hash| self.chunks.has(hash).unwrap_or(false));
+            hashes.iter().partition(|hash| self.node.chunks.has(hash).unwrap_or(false));
         if !here.is_empty() && !absent.is_empty() {
             let hashes = Hash::join(&here);
-            let ticket = self.tickets.issue(&Grant::Read { list: Hash::of(&hashes) });
+            let ticket = self.node.tickets.issue(&Grant::Read { list: Hash::of(&hashes) });
             serving.holders.push(Serving { ticket, hashes, ..serving.clone() });
         }
         absent
@@ -36,7 +36,7 @@ impl Server {
     /// Completes the answer, and sends it.
     pub(super) async fn refer(&self, Referral { claim, mut answer, absent }: Referral) {
         if let Some(serving) = serving(&mut answer) {
-            serving.holders.extend(self.holders.tickets(&absent).await);
+            serving.holders.extend(self.node.holders.tickets(&absent).await);
         }
         claim.answer(answer);
     }

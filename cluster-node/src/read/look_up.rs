@@ -19,7 +19,7 @@ const MAX_SEARCHED_BYTES: usize = 16 << 20;
 impl Server {
     /// The caller has passed a read barrier. Blocks.
     pub(super) fn look_up(&self, by: u64, task: &v1::LookUp) -> Answer {
-        if self.catalogue.level() < level::MOUNTS {
+        if self.node.catalogue.level() < level::MOUNTS {
             return lacks_level(level::MOUNTS, "a mount");
         }
         if let Err(error) = name::check_prefix(&task.name).and_then(|()| name::check_prefix(&task.folder)) {
@@ -31,20 +31,20 @@ impl Server {
 
     fn looked_up(&self, by: u64, task: &v1::LookUp) -> Result<v1::LookedUp, BackendError> {
         // This comes first, so that rights and records are at least as new.
-        let index = self.catalogue.applied().at.map_or(0, |at| at.index);
-        let access = self.catalogue.access().ok_or(BackendError::Replacing)?;
+        let index = self.node.catalogue.applied().at.map_or(0, |at| at.index);
+        let access = self.node.catalogue.access().ok_or(BackendError::Replacing)?;
         let may_read = |name: &str| access.clients.rights(by, name).has(Rights::READ);
-        let since = task.since.filter(|since| since.epoch == self.epoch && since.index <= index);
+        let since = task.since.filter(|since| since.epoch == self.node.member.epoch && since.index <= index);
         let changes = since.and_then(|since| {
             self.changes_between(since.index, index, |name| name.starts_with(&task.folder) && may_read(name))
         });
         let mut found = v1::LookedUp {
-            position: Some(v1::FeedPosition { epoch: self.epoch, index }),
+            position: Some(v1::FeedPosition { epoch: self.node.member.epoch, index }),
             is_complete: changes.is_some(),
             changes: changes.unwrap_or_default(),
             ..Default::default()
         };
-        let mounts = self.catalogue.mounts();
+        let mounts = self.node.catalogue.mounts();
         let exclusive =
             mounts.all().filter(|session| session.exclusive.is_some()).map(|session| &session.folder);
         found.exclusive_folders = exclusive
@@ -56,19 +56,19 @@ impl Server {
             .cloned()
             .collect();
         if task.lists_buckets {
-            found.buckets = self.catalogue.buckets_for(&access.clients, by)?;
+            found.buckets = self.node.catalogue.buckets_for(&access.clients, by)?;
         }
         if !task.name.is_empty() {
             let folder = format!("{}/", task.name);
-            found.is_folder = self.catalogue.has_folder_for(&access.clients, by, &folder)?;
+            found.is_folder = self.node.catalogue.has_folder_for(&access.clients, by, &folder)?;
             let name = if found.is_folder { &folder } else { &task.name };
-            found.record = self.catalogue.file(name)?.filter(|_| may_read(name));
+            found.record = self.node.catalogue.file(name)?.filter(|_| may_read(name));
         }
         if let Some(small) = found.record.as_ref().filter(|record| record.size <= INLINE_BYTES as u64)
             && let Ok(hash) = Hash::try_from(&small.chunks[..])
         {
             // Without the content, the mount asks for it when it is read.
-            found.data = self.chunks.get_checked(&hash).ok().flatten().unwrap_or_default();
+            found.data = self.node.chunks.get_checked(&hash).ok().flatten().unwrap_or_default();
         }
         Ok(found)
     }
@@ -82,7 +82,7 @@ impl Server {
     ) -> Option<Vec<v1::Change>> {
         let (mut changes, mut searched, mut sent) = (Vec::new(), 0, 0);
         while after < upto {
-            let piece = self.changes.read(after).filter(|piece| piece.last > after)?;
+            let piece = self.node.changes.read(after).filter(|piece| piece.last > after)?;
             (after, searched) = (piece.last, searched + piece.changes.len());
             let wanted = piece.only(&is_wanted).changes;
             sent += wanted.len();

@@ -17,7 +17,7 @@ use crate::config::Config;
 const MAX_MERGES: usize = 2;
 
 /// The merges of one node. They stop when this is dropped.
-pub struct Merger {
+pub(super) struct Merger {
     client: gossamer_client::Config,
     queues: watch::Receiver<Vec<String>>,
     runtime: Handle,
@@ -26,7 +26,7 @@ pub struct Merger {
 
 impl Merger {
     /// Must be called within a tokio runtime.
-    pub fn new(node: &Config) -> Self {
+    pub(super) fn new(node: &Config) -> Self {
         let client = gossamer_client::Config {
             trust: node.trust.clone(),
             ..gossamer_client::Config::new(node.world.clone(), Vec::new())

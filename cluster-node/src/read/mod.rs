@@ -28,7 +28,6 @@ mod settings;
 mod watch;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -43,18 +42,12 @@ use tokio_util::task::TaskTracker;
 use barrier::Barriers;
 pub use barrier::ReadIndex;
 use direct::Referral;
-pub use merge::Merger;
-use serve::Server;
+pub(crate) use serve::Server;
 
-use crate::data::ticket::Tickets;
-use crate::neighbours::Neighbours;
-use crate::raft;
 use crate::rights;
 use crate::steal::Claim;
 use crate::steal::answer::{Answer, definite, unavailable};
 use crate::storage::catalogue::Catalogue;
-use crate::storage::changes::Changes;
-use crate::storage::extents::Chunks;
 
 /// Number of reads that one thread serves in a row: waking a thread takes longer than reading a small file that is in memory. On a
 /// slow disk the last read waits for the others. A task with more reads has a thread of its own.
@@ -67,42 +60,10 @@ const ANSWER_BATCH_WINDOW: Duration = Duration::from_micros(500);
 /// How long shutdown waits for tasks in progress.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// What the read tasks need.
-pub struct Config {
-    /// Clock, files and network; used for blocking calls.
-    pub world: gossamer_world::World,
-    /// Provides read barriers.
-    pub raft: raft::Handle,
-    /// The catalogue: names and records.
-    pub catalogue: Arc<Catalogue>,
-    /// The chunks: content of the files.
-    pub chunks: Arc<Chunks>,
-    /// Finds the chunks that this node does not store.
-    pub holders: Arc<crate::fetch::Holders>,
-    /// The feed of changes.
-    pub changes: Arc<Changes>,
-    /// Issues tickets for chunks at the data port.
-    pub tickets: Arc<Tickets>,
-    /// Address of the data port.
-    pub own_address: crate::net::own_address::OwnAddress,
-    /// This node's id.
-    pub node: u64,
-    /// Counts the reads that were answered, for `reads` in the node's report.
-    pub served: Arc<AtomicU64>,
-    /// Settings and root certificates.
-    pub exposure: crate::exposure::Reader,
-    /// Other clusters.
-    pub neighbours: Neighbours,
-    /// The cluster's epoch.
-    pub epoch: u64,
-    /// Merges patches for clients that do not know them.
-    pub merger: Merger,
-}
-
 /// Serves claims of the read queue until the channel closes or the node shuts down. Claims that were not started are given back.
-pub async fn run(config: Config, claims: mpsc::Receiver<Claim>, shutdown: CancellationToken) {
-    let read_index = config.raft.clone();
-    let server = Arc::new(Server::new(config));
+pub(crate) async fn run(server: Server, claims: mpsc::Receiver<Claim>, shutdown: CancellationToken) {
+    let read_index = server.node.raft.clone();
+    let server = Arc::new(server);
     let dispatcher =
         Dispatcher { server, permits: Arc::new(Semaphore::new(PARALLEL_GROUPS)), tasks: TaskTracker::new() };
     take(claims, Barriers::new(read_index), |claims| dispatcher.serve(claims), &shutdown).await;
@@ -193,7 +154,7 @@ impl Dispatcher {
             self.tasks.spawn(async move {
                 // The semaphore is never closed. If it were, the claims would be given back.
                 let Ok(permit) = permits.acquire_owned().await else { return };
-                let blocking = server.world.blocking;
+                let blocking = server.node.world.blocking;
                 let (referrals, server) = blocking.run(move || (server.answer(group), server)).await;
                 drop(permit);
                 join_all(referrals.into_iter().map(|referral| server.refer(referral))).await;
@@ -235,7 +196,7 @@ impl Server {
                 self.judge(claim.by, &claim.task)
             };
             if matches!(answer, Answer::Done(_)) {
-                self.served.fetch_add(reads(&claim) as u64, Ordering::Relaxed);
+                self.reporter.count_reads(reads(&claim));
             }
             match self.split_off_absent(&mut answer) {
                 absent if absent.is_empty() => answered.0.push((claim, answer)),
@@ -246,10 +207,10 @@ impl Server {
     }
 
     fn judge(&self, by: u64, task: &task::Kind) -> Answer {
-        if let Some(refusal) = rights::refusal(&self.catalogue, by, task) {
+        if let Some(refusal) = rights::refusal(&self.node.catalogue, by, task) {
             return refusal;
         }
-        if let Some(refusal) = crate::backup::refusal_while_filling(&self.catalogue, task) {
+        if let Some(refusal) = crate::backup::refusal_while_filling(&self.node.catalogue, task) {
             return refusal;
         }
         match task {
@@ -258,16 +219,18 @@ impl Server {
             task::Kind::ReadPast(read) => self.read_past(by, read),
             task::Kind::ReadHistory(read) => self.read_history(by, read),
             task::Kind::Serve(serve) => self.serve(by, serve),
-            task::Kind::List(list) => list::list(&self.catalogue, by, list),
-            task::Kind::ReadPublished(read) => list::published(&self.catalogue, read),
+            task::Kind::List(list) => list::list(&self.node.catalogue, by, list),
+            task::Kind::ReadPublished(read) => list::published(&self.node.catalogue, read),
             task::Kind::LookUp(task) => self.look_up(by, task),
             task::Kind::Watch(watch) => self.watch(watch),
-            task::Kind::ReadLogins(read) => keys::logins(&self.catalogue, by, read),
-            task::Kind::ReadKeys(read) => keys::keys(&self.catalogue, by, read),
-            task::Kind::ReadNotes(read) => keys::notes(&self.catalogue, read),
-            task::Kind::ReadSettings(_) => settings::settings(&self.catalogue, &self.exposure.settings()),
-            task::Kind::ReadRoots(_) => settings::roots(&self.exposure),
-            task::Kind::ReadBackups(_) => backups(&self.catalogue),
+            task::Kind::ReadLogins(read) => keys::logins(&self.node.catalogue, by, read),
+            task::Kind::ReadKeys(read) => keys::keys(&self.node.catalogue, by, read),
+            task::Kind::ReadNotes(read) => keys::notes(&self.node.catalogue, read),
+            task::Kind::ReadSettings(_) => {
+                settings::settings(&self.node.catalogue, &self.node.exposure.settings())
+            }
+            task::Kind::ReadRoots(_) => settings::roots(&self.node.exposure),
+            task::Kind::ReadBackups(_) => backups(&self.node.catalogue),
             task::Kind::ReadNeighbours(_) => self.neighbours.list().map_or_else(
                 || unavailable("this node has not read the registry yet"),
                 |known| Answer::Done(v1::outcome::Kind::Neighbours(known)),

@@ -16,13 +16,13 @@ impl Server {
         let (Some(view), Some(kind)) = (task.view.and_then(|view| view.kind), &task.kind) else {
             return incomplete();
         };
-        if self.catalogue.level() < level::HISTORY {
+        if self.node.catalogue.level() < level::HISTORY {
             return lacks_level(level::HISTORY, "this");
         }
         let find = |name: &str| {
             name::check_entry(name).map_err(|error| Box::new(definite(Code::Invalid, error)))?;
             let found =
-                self.catalogue.past(by).map_err(PastError::from).and_then(|past| past.file(name, &view));
+                self.node.catalogue.past(by).map_err(PastError::from).and_then(|past| past.file(name, &view));
             found.map_err(|error| Box::new(self.failed(by, error)))
         };
         let read = |read: &v1::Read| {
@@ -46,20 +46,20 @@ impl Server {
         let list = v1::ListHistory { prefix, delimiter, after, limit, ..Default::default() };
         Ok(match invalid(&list) {
             Some(refusal) => refusal,
-            None => Answer::Done(Kind::HistoryPage(self.catalogue.past(by)?.list_at(moment, &list)?)),
+            None => Answer::Done(Kind::HistoryPage(self.node.catalogue.past(by)?.list_at(moment, &list)?)),
         })
     }
 
     pub(super) fn read_history(&self, by: u64, task: &v1::ReadHistory) -> Answer {
         match &task.kind {
-            _ if self.catalogue.level() < level::HISTORY => lacks_level(level::HISTORY, "this"),
+            _ if self.node.catalogue.level() < level::HISTORY => lacks_level(level::HISTORY, "this"),
             Some(kind) => self.history(by, kind).unwrap_or_else(|error| self.failed(by, error)),
             None => incomplete(),
         }
     }
 
     fn history(&self, by: u64, kind: &read_history::Kind) -> Result<Answer, PastError> {
-        let past = || self.catalogue.past(by);
+        let past = || self.node.catalogue.past(by);
         Ok(Answer::Done(match kind {
             read_history::Kind::List(list) => match invalid(list) {
                 Some(refusal) => return Ok(refusal),
@@ -75,7 +75,7 @@ impl Server {
             read_history::Kind::AtMs(unix_ms) => Kind::Moment(past()?.moment_at(*unix_ms)?),
             read_history::Kind::SinceMs(unix_ms) => Kind::Moment(past()?.moment_since(*unix_ms)?),
             read_history::Kind::Snapshots(_) => Kind::Snapshots(self.snapshots(by)?),
-            read_history::Kind::Differences(_) if self.catalogue.level() < level::ROLLBACK => {
+            read_history::Kind::Differences(_) if self.node.catalogue.level() < level::ROLLBACK => {
                 return Ok(lacks_level(level::ROLLBACK, "a rollback"));
             }
             read_history::Kind::Differences(v1::ListDifferences { folder, moment, after }) => {
@@ -91,10 +91,10 @@ impl Server {
     }
 
     fn snapshots(&self, by: u64) -> Result<v1::FolderSnapshots, BackendError> {
-        let access = self.catalogue.access().ok_or(BackendError::Replacing)?;
+        let access = self.node.catalogue.access().ok_or(BackendError::Replacing)?;
         let may_read =
             |folder: &str| access.clients.sees_history(by) && access.clients.check_prefix(by, folder).is_ok();
-        let mut snapshots = self.catalogue.snapshots()?;
+        let mut snapshots = self.node.catalogue.snapshots()?;
         snapshots.retain(|snapshot| {
             !snapshot.is_removed && !snapshot.name.is_empty() && may_read(&snapshot.folder)
         });
@@ -102,10 +102,10 @@ impl Server {
     }
 
     fn buckets(&self, by: u64, read: &v1::ReadBuckets) -> Result<v1::BucketHistories, BackendError> {
-        let access = self.catalogue.access().ok_or(BackendError::Replacing)?;
+        let access = self.node.catalogue.access().ok_or(BackendError::Replacing)?;
         let all = match &*read.bucket {
-            "" => self.catalogue.buckets(&read.after, usize::MAX)?,
-            bucket => vec![(bucket.to_owned(), self.catalogue.bucket(bucket)?)],
+            "" => self.node.catalogue.buckets(&read.after, usize::MAX)?,
+            bucket => vec![(bucket.to_owned(), self.node.catalogue.bucket(bucket)?)],
         };
         let mut visible = all.into_iter().filter(|(name, _)| {
             access.clients.sees_history(by) && access.clients.has_any(by, &format!("{name}/"))
@@ -114,8 +114,8 @@ impl Server {
         Ok(v1::BucketHistories {
             buckets: page.map(|(name, history)| v1::NamedBucket { name, history: Some(history) }).collect(),
             more: visible.next().is_some(),
-            keep_ms: self.catalogue.setting(Setting::Keep),
-            index: self.catalogue.applied().at.map_or(0, |at| at.index),
+            keep_ms: self.node.catalogue.setting(Setting::Keep),
+            index: self.node.catalogue.applied().at.map_or(0, |at| at.index),
         })
     }
 
@@ -132,7 +132,7 @@ impl Server {
                 definite(Code::Gone, error)
             }
             PastError::Future(_) | PastError::OutsideSnapshot(_) => definite(Code::Invalid, error),
-            PastError::Denied(missing) => match self.catalogue.access() {
+            PastError::Denied(missing) => match self.node.catalogue.access() {
                 Some(access) => rights::refused(&access.clients, by, missing),
                 None => unavailable(BackendError::Replacing),
             },

@@ -1,7 +1,6 @@
 //! Serves names, records and chunks.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
 
 use bytes::Bytes;
 use gossamer_proto::hash::Hash;
@@ -10,68 +9,27 @@ use gossamer_proto::limits::{INLINE_BYTES, PART_CHUNKS, READ_TOGETHER, READ_TOGE
 use gossamer_proto::name;
 use gossamer_proto::rights::{MEMBER, Rights};
 use gossamer_proto::v1::{self, Code, outcome};
-use gossamer_world::World;
 
-use super::{Config, Merger};
-use crate::data::ticket::{Grant, Tickets};
-use crate::fetch::Holders;
+use super::merge::Merger;
+use crate::context::NodeContext;
+use crate::data::ticket::Grant;
 use crate::neighbours::Neighbours;
-use crate::net::own_address::OwnAddress;
+use crate::report::Reporter;
 use crate::steal::answer::{Answer, definite, unavailable};
-use crate::storage::catalogue::Catalogue;
-use crate::storage::changes::Changes;
-use crate::storage::extents::{ChunkError, Chunks};
+use crate::storage::extents::ChunkError;
 
 /// Answers tasks of the read queue from this node's storage. All methods block.
-pub(super) struct Server {
-    pub(super) world: World,
-    pub(super) catalogue: Arc<Catalogue>,
-    pub(super) served: Arc<AtomicU64>,
-    pub(super) chunks: Arc<Chunks>,
-    pub(super) changes: Arc<Changes>,
-    pub(super) tickets: Arc<Tickets>,
-    pub(super) own_address: OwnAddress,
-    node: u64,
-    pub(super) holders: Arc<Holders>,
-    pub(super) exposure: crate::exposure::Reader,
+pub(crate) struct Server {
+    pub(super) node: Arc<NodeContext>,
     pub(super) neighbours: Neighbours,
-    pub(super) epoch: u64,
+    pub(super) reporter: Reporter,
     merger: Merger,
 }
 
 impl Server {
-    pub(super) fn new(config: Config) -> Self {
-        let Config {
-            world,
-            catalogue,
-            chunks,
-            changes,
-            tickets,
-            own_address,
-            node,
-            served,
-            exposure,
-            neighbours,
-            epoch,
-            merger,
-            holders,
-            ..
-        } = config;
-        Server {
-            world,
-            catalogue,
-            served,
-            chunks,
-            changes,
-            tickets,
-            own_address,
-            node,
-            holders,
-            exposure,
-            neighbours,
-            epoch,
-            merger,
-        }
+    /// Must be called within a tokio runtime.
+    pub(crate) fn new(node: Arc<NodeContext>, neighbours: Neighbours, reporter: Reporter) -> Self {
+        Server { merger: Merger::new(&node.config), node, neighbours, reporter }
     }
 
     /// Looks up a name. The caller has passed a read barrier.
@@ -79,11 +37,15 @@ impl Server {
         if let Err(error) = name::check_record(&read.name) {
             return definite(Code::Invalid, error);
         }
-        match self.catalogue.file(&read.name) {
-            Ok(None) if self.catalogue.access().is_some_and(|access| access.clients.sees_history(by)) => self
-                .catalogue
-                .delete_marker(&read.name)
-                .map_or_else(unavailable, |marker| not_found(&read.name, marker)),
+        match self.node.catalogue.file(&read.name) {
+            Ok(None)
+                if self.node.catalogue.access().is_some_and(|access| access.clients.sees_history(by)) =>
+            {
+                self.node
+                    .catalogue
+                    .delete_marker(&read.name)
+                    .map_or_else(unavailable, |marker| not_found(&read.name, marker))
+            }
             Ok(record) => self.with_content(read, record),
             // Only this node's catalogue is being replaced or has failed, so another node can answer.
             Err(error) => unavailable(error),
@@ -120,7 +82,7 @@ impl Server {
             let why = format!("{} files; at most {READ_TOGETHER} are read together", many.names.len());
             return definite(Code::Invalid, why);
         }
-        let access = self.catalogue.access();
+        let access = self.node.catalogue.access();
         let may_read = |name: &str| {
             by == MEMBER
                 || access.as_ref().is_some_and(|access| access.clients.check(by, Rights::READ, name).is_ok())
@@ -177,7 +139,7 @@ impl Server {
         let Some(hash) = hashes.first() else {
             return found(record, Bytes::new(), None);
         };
-        match self.chunks.get_checked(hash) {
+        match self.node.chunks.get_checked(hash) {
             Ok(Some(data)) => found(record, data, None),
             Ok(None) => unavailable("chunk not here yet"),
             Err(error) => unavailable(error),
@@ -200,11 +162,11 @@ impl Server {
     }
 
     fn can_serve(&self, hashes: &[Hash]) -> Result<bool, ChunkError> {
-        if self.catalogue.placement().is_selective() {
+        if self.node.catalogue.placement().is_selective() {
             return Ok(true);
         }
         for hash in hashes {
-            if !self.chunks.has(hash)? {
+            if !self.node.chunks.has(hash)? {
                 return Ok(false);
             }
         }
@@ -213,16 +175,16 @@ impl Server {
 
     fn serving(&self, hashes: Bytes) -> v1::Serving {
         let list = Hash::of(&hashes);
-        let grant = if self.catalogue.placement().is_selective() {
+        let grant = if self.node.catalogue.placement().is_selective() {
             Grant::Proxy { list }
         } else {
             Grant::Read { list }
         };
-        let ticket = self.tickets.issue(&grant);
+        let ticket = self.node.tickets.issue(&grant);
         v1::Serving {
             ticket,
-            data_addr: self.own_address.data(),
-            node: self.node,
+            data_addr: self.node.own_address.data(),
+            node: self.node.member.node_id,
             hashes,
             holders: Vec::new(),
         }

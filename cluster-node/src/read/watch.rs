@@ -17,11 +17,11 @@ impl Server {
         if let Err(error) = name::check_prefix(&watch.prefix) {
             return definite(Code::Invalid, error);
         }
-        let applied = self.catalogue.applied().at.map_or(0, |at| at.index);
-        let has_all = watch.after.is_none_or(|after| after <= applied && self.changes.reaches(after));
+        let applied = self.node.catalogue.applied().at.map_or(0, |at| at.index);
+        let has_all = watch.after.is_none_or(|after| after <= applied && self.node.changes.reaches(after));
         let prefix = Hash::of(watch.prefix.as_bytes());
-        let ticket = if has_all { self.tickets.issue(&Grant::Watch { prefix }) } else { Bytes::new() };
-        let data_addr = self.own_address.data();
+        let ticket = if has_all { self.node.tickets.issue(&Grant::Watch { prefix }) } else { Bytes::new() };
+        let data_addr = self.node.own_address.data();
         Answer::Done(outcome::Kind::Watching(v1::Watching { ticket, data_addr, applied }))
     }
 }

@@ -15,7 +15,7 @@ use crate::storage::extents::ChunkError;
 /// Whether this client has to send the chunks itself. A client that may read everything does not.
 pub(super) fn must_send_chunks(context: &WriteContext, by: u64) -> bool {
     let may_read_all = || {
-        let access = context.config.catalogue.access();
+        let access = context.node.catalogue.access();
         access.is_some_and(|access| access.clients.check(by, Rights::READ, EVERYTHING).is_ok())
     };
     by != MEMBER && !may_read_all()
@@ -31,7 +31,7 @@ pub(super) async fn unsent(
 ) -> Result<Vec<Hash>, Stop> {
     let upload_id =
         task.upload_id[..].try_into().map_err(|_| answer::invalid("an upload id has 16 bytes"))?;
-    let (tickets, depth, hashes) = (context.config.tickets.clone(), task.depth, hashes.to_vec());
+    let (tickets, depth, hashes) = (context.node.tickets.clone(), task.depth, hashes.to_vec());
     let base = base(context, by, task).await?;
     let unsent = context.chunks(move |chunks| {
         let mut readable = BTreeSet::new();
@@ -65,7 +65,7 @@ pub(super) async fn unsent(
 
 /// Returns the record that a mount revises, whose chunks count as sent. It is empty unless the client may read it.
 async fn base(context: &WriteContext, by: u64, task: &v1::CommitWrite) -> Result<v1::FileRecord, Stop> {
-    let (access, name) = (context.config.catalogue.access(), task.name.clone());
+    let (access, name) = (context.node.catalogue.access(), task.name.clone());
     if task.revision.is_none()
         || access.is_none_or(|access| access.clients.check(by, Rights::READ, &name).is_err())
     {

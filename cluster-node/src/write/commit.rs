@@ -27,7 +27,7 @@ pub(super) async fn commit(
     deadline: Instant,
 ) -> Result<Kind, Stop> {
     answer::check_name(&task.name)?;
-    answer::check_object(&context.config.catalogue, &task.name, &task.object)?;
+    answer::check_object(&context.node.catalogue, &task.name, &task.object)?;
     let operation = answer::check_operation(task.operation.clone())?;
     let hashes = chunk_list::check(task.size, &task.blake3, &task.chunks, task.depth)
         .map_err(|error| answer::invalid(error.to_string()))?;
@@ -40,7 +40,7 @@ pub(super) async fn commit(
     }
     for _ in 0..SEALS {
         let (view, under) = settled(context, term, deadline).await?;
-        let placement = context.config.catalogue.placement();
+        let placement = context.node.catalogue.placement();
         let seal = Seal { context, chunks: task.chunks.clone(), depth: task.depth, view: &view, deadline };
         let sealed = if placement.index > 0 && is_bulk(task.size) {
             Box::pin(bulk::seal(seal, &placement, &hashes, task.size)).await?
@@ -55,8 +55,8 @@ pub(super) async fn commit(
         let commit = command::Kind::Commit(record(&task, under, placement.index, seal_number));
         let command = v1::Command { operation: Some(operation.clone()), kind: Some(commit) };
         // A seal may take long, so the voters may change during it. Apply refuses a seal that a change of membership has invalidated.
-        let _open = timeout_at(deadline, context.config.proposer.unpaused()).await.map_err(changing)?;
-        match context.config.proposer.propose(command, term).await {
+        let _open = timeout_at(deadline, context.node.proposer.unpaused()).await.map_err(changing)?;
+        match context.node.proposer.propose(command, term).await {
             Ok(Applied::SealAgain) => {}
             applied => return answer::of(applied, &task.name),
         }
@@ -123,7 +123,7 @@ async fn keep(
 ) -> Result<Vec<Hash>, Stop> {
     loop {
         sleep(SEAL_PAUSE).await;
-        if context.config.catalogue.collect_number() > number {
+        if context.node.catalogue.collect_number() > number {
             let held = pin(context, hashes.to_vec(), depth).await.map_err(pin_failed)?;
             if !held.missing.is_empty() {
                 return Ok(held.missing);
@@ -175,7 +175,7 @@ pub(super) fn pin_failed(error: PinError) -> Stop {
 
 /// Waits until no change of membership is in progress.
 async fn settled(context: &WriteContext, term: u64, deadline: Instant) -> Result<(View, Position), Stop> {
-    let mut views = context.config.raft.view();
+    let mut views = context.node.raft.view();
     loop {
         context.leads(term)?;
         let view = views.borrow_and_update().clone();

@@ -38,10 +38,10 @@ async fn attempt(context: &WriteContext, request: v1::SealRequest) -> Result<v1:
 /// Protects the chunks that have arrived again after each Collect. On a slow link, they would otherwise be freed before the last one is
 /// there. Returns only if that fails.
 async fn keep(context: &WriteContext, hashes: &[Hash], depth: u32) -> PinError {
-    let mut number = context.config.catalogue.collect_number();
+    let mut number = context.node.catalogue.collect_number();
     loop {
         tokio::time::sleep(SEAL_PAUSE).await;
-        if context.config.catalogue.collect_number() > number {
+        if context.node.catalogue.collect_number() > number {
             match pin(context, hashes.to_vec(), depth).await {
                 Ok(held) => number = held.collect_number,
                 Err(error) => return error,
@@ -56,7 +56,7 @@ async fn gather(
     request: &v1::SealRequest,
     hashes: &[Hash],
 ) -> Result<v1::SealAnswer, Failure> {
-    let (chunks, blocking) = (&context.config.chunks, context.config.world.blocking);
+    let (chunks, blocking) = (&context.node.chunks, context.node.world.blocking);
     loop {
         let arrivals = chunks.arriving().watch();
         let held = pin_durably(context, hashes.to_vec(), request.depth).await.map_err(pin_failed)?;

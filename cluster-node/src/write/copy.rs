@@ -15,11 +15,11 @@ pub(super) async fn copy(context: &WriteContext, task: v1::Copy, term: u64) -> R
         .map_err(|error| answer::invalid(error.to_string()))?;
     let operation = answer::check_operation(task.operation)?;
     context.leads(term)?;
-    let _open = context.config.proposer.unpaused().await;
+    let _open = context.node.proposer.unpaused().await;
     let (from, to) = (task.from.clone(), task.to.clone());
     let copy = v1::CopyFile { from: task.from, to: task.to, condition, remove, from_version };
     let command = v1::Command { operation: Some(operation), kind: Some(command::Kind::CopyFile(copy)) };
-    match context.config.proposer.propose(command, term).await {
+    match context.node.proposer.propose(command, term).await {
         Ok(Applied::NotFound) => {
             Err(answer::failed(Failure::new(Code::NotFound, format!("there is no file {from}"))))
         }

@@ -23,13 +23,12 @@ pub(super) async fn gather(
     view: &View,
     missing: Vec<Hash>,
 ) -> Result<BTreeSet<Hash>, Failure> {
-    let config = &context.config;
-    let missing = config.chunks.await_arriving(config.world.blocking, missing).await;
+    let missing = context.node.chunks.await_arriving(context.node.world.blocking, missing).await;
     let missing = missing.map_err(|error| chunks_failed(&error))?;
     let others = view.voters.iter().copied().filter(|node| *node != view.id);
     let ask = |node| {
         let missing = &missing;
-        async move { (node, held(&config.peers, node, missing).await) }
+        async move { (node, held(&context.node.peers, node, missing).await) }
     };
     let mut answers: FuturesUnordered<_> = others.map(ask).collect();
     let mut rest: BTreeSet<Hash> = missing.iter().copied().collect();

@@ -31,19 +31,13 @@ mod seal;
 
 use std::sync::Arc;
 
-use gossamer_proto::channel::Channels;
 use gossamer_proto::limits::RPC;
 use gossamer_proto::v1;
-use gossamer_world::World;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
-use crate::data::ticket::Tickets;
-use crate::fetch::{Fetcher, Holders};
-use crate::lead::succession::Succession;
-use crate::net::peers::Peers;
-use crate::raft;
-use crate::spread::Spread;
+use crate::context::NodeContext;
+use crate::fetch::Fetcher;
 use crate::steal::Answer;
 use crate::storage::catalogue::Catalogue;
 use crate::storage::extents::{ChunkError, Chunks};
@@ -51,41 +45,12 @@ use crate::storage::extents::{ChunkError, Chunks};
 /// Number of threads that writes may occupy. If the disk hangs, the rest of the process still gets threads.
 const MAX_DISK_THREADS: usize = 128;
 
-/// What uploads need.
-#[derive(Clone)]
-pub struct Config {
-    /// Clock, disk space and blocking calls.
-    pub world: World,
-    /// Connections to other data ports.
-    pub channels: Channels,
-    /// Knows the leader and the voters.
-    pub raft: raft::Handle,
-    /// Proposes commands.
-    pub proposer: raft::Proposer,
-    /// The catalogue, for Collect numbers and early checks of conditions.
-    pub catalogue: Arc<Catalogue>,
-    /// The chunks of this node.
-    pub chunks: Arc<Chunks>,
-    /// Addresses of the other nodes.
-    pub peers: Peers,
-    /// Finds chunks on them.
-    pub holders: Arc<Holders>,
-    /// Knows their room.
-    pub spread: Arc<Spread>,
-    /// Finds a leader with room.
-    pub succession: Succession,
-    /// Issues upload tickets.
-    pub tickets: Arc<Tickets>,
-    /// Address of this node's data port.
-    pub own_address: crate::net::own_address::OwnAddress,
-}
-
 /// Handle to the write tasks. Cheap to clone.
 #[derive(Clone)]
 pub struct Handle(Arc<WriteContext>);
 
 struct WriteContext {
-    config: Config,
+    node: Arc<NodeContext>,
     /// Gets chunks that this node lacks.
     fetcher: Fetcher,
     disk_threads: Arc<Semaphore>,
@@ -93,11 +58,10 @@ struct WriteContext {
 
 impl Handle {
     /// Creates a handle; nothing runs until a task is given to it.
-    pub fn new(config: Config) -> Self {
-        let Config { world, channels, peers, chunks, .. } = config.clone();
-        let fetcher = Fetcher::new(world, channels, peers, chunks);
+    pub(crate) fn new(node: Arc<NodeContext>) -> Self {
+        let fetcher = Fetcher::new(node.clone());
         let disk_threads = Arc::new(Semaphore::new(MAX_DISK_THREADS));
-        Handle(Arc::new(WriteContext { config, fetcher, disk_threads }))
+        Handle(Arc::new(WriteContext { node, fetcher, disk_threads }))
     }
 
     /// Issues a ticket to upload a file over 64 KiB.
@@ -139,15 +103,14 @@ impl Handle {
 impl WriteContext {
     /// Checks that this node leads in `term` with a quorum behind it.
     fn leads(&self, term: u64) -> Result<(), answer::Stop> {
-        let view = self.config.raft.view();
-        let view = view.borrow();
+        let view = self.node.view.borrow();
         if view.leading && view.term == term { Ok(()) } else { Err(answer::not_leading()) }
     }
 
     /// Waits until the catalogue reflects everything that was acknowledged before. A newly elected leader may not have
     /// applied yet what its predecessor acknowledged.
     async fn up_to_date(&self) -> Result<(), answer::Stop> {
-        let barrier = self.config.raft.barrier(RPC).await;
+        let barrier = self.node.raft.barrier(RPC).await;
         barrier.map(drop).map_err(|error| answer::unavailable(error.to_string()))
     }
 
@@ -156,13 +119,13 @@ impl WriteContext {
         &self,
         call: impl FnOnce(&Chunks) -> Result<T, ChunkError> + Send + 'static,
     ) -> Result<T, ChunkError> {
-        let chunks = self.config.chunks.clone();
+        let chunks = self.node.chunks.clone();
         self.blocking(move || call(&chunks)).await
     }
 
     /// Runs a call on the catalogue on a thread that may block.
     async fn catalogue<T: Send + 'static>(&self, call: impl FnOnce(&Catalogue) -> T + Send + 'static) -> T {
-        let catalogue = self.config.catalogue.clone();
+        let catalogue = self.node.catalogue.clone();
         self.blocking(move || call(&catalogue)).await
     }
 
@@ -172,11 +135,11 @@ impl WriteContext {
             let _permit = permit;
             call()
         };
-        self.config.world.blocking.run(call).await
+        self.node.world.blocking.run(call).await
     }
 
     /// Ends a write for which this node lacks `bytes` of room: with `refusal`, unless the next leader can take it.
     async fn without_room(&self, bytes: u64, refusal: answer::Stop) -> answer::Stop {
-        if Box::pin(self.config.succession.find_room(bytes)).await { answer::not_leading() } else { refusal }
+        if Box::pin(self.node.succession.find_room(bytes)).await { answer::not_leading() } else { refusal }
     }
 }

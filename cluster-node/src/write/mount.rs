@@ -14,12 +14,12 @@ pub(super) async fn change(context: &WriteContext, task: v1::ChangeMount, term: 
         Some(
             mount_change::Kind::KeepOpen(v1::KeepOpen { from, .. })
             | mount_change::Kind::MoveFolder(v1::MoveFolder { from, .. }),
-        ) => (Some(from.clone()), Some(context.config.proposer.unpaused().await)),
+        ) => (Some(from.clone()), Some(context.node.proposer.unpaused().await)),
         _ => (None, None),
     };
     let command = v1::Command { operation: Some(operation), kind: Some(command::Kind::Mount(change)) };
     let definite = |code, why| Err(answer::failed(Failure::new(code, why)));
-    match (context.config.proposer.propose(command, term).await, file) {
+    match (context.node.proposer.propose(command, term).await, file) {
         (Ok(Applied::Configured), _) => Ok(Kind::Configured(v1::Configured {})),
         (Ok(Applied::NotFound), None) => {
             definite(Code::NotFound, "there is no such mount; see `gossamer mounts`")

@@ -29,7 +29,7 @@ pub(super) async fn open(
     }
     let known = Hash::list(&task.known).map_err(|error| answer::invalid(error.to_string()))?;
     context.leads(term)?;
-    if context.config.spread.provision.is_arbiter && !context.config.spread.others_wait_for_content() {
+    if context.node.spread.provision.is_arbiter && !context.node.spread.others_wait_for_content() {
         return Err(answer::unavailable(
             "an arbiter leads, and takes no uploads; two nodes for data have to join or catch up, or it has to be started with \
              --no-arbiter",
@@ -38,22 +38,20 @@ pub(super) async fn open(
     if let Some(condition) = task.condition.and_then(|condition| condition.kind) {
         may_hold(context, task.name, condition).await?;
     }
-    let (tickets, has_to_bring) = (context.config.tickets.clone(), bring::must_send_chunks(context, by));
+    let (tickets, has_to_bring) = (context.node.tickets.clone(), bring::must_send_chunks(context, by));
     let may_know = move |hash: &Hash| !has_to_bring || tickets.was_sent(by, upload_id, hash);
     let held = context.chunks(move |chunks| data::Held::look(chunks, known, may_know)).await?;
-    let held = held.answer(&context.config.holders).await;
+    let held = held.answer(&context.node.holders).await;
     let here = held.iter().map(|held| u64::from(*held)).sum::<u64>() * CHUNK_BYTES as u64;
     let to_come = task.length.unwrap_or(CHUNK_BYTES as u64).saturating_sub(here);
-    Box::pin(context.config.spread.admit(task.length.map_or(0, |_| to_come)))
-        .await
-        .map_err(answer::failed)?;
+    Box::pin(context.node.spread.admit(task.length.map_or(0, |_| to_come))).await.map_err(answer::failed)?;
     if let Err(refusal) = has_space(context, to_come).await {
         return Err(context.without_room(to_come, refusal).await);
     }
     let grant = if has_to_bring { Grant::Bring { upload_id, key: by } } else { Grant::Upload { upload_id } };
     Ok(Kind::Opened(v1::Opened {
-        ticket: context.config.tickets.issue(&grant),
-        data_addr: context.config.own_address.data(),
+        ticket: context.node.tickets.issue(&grant),
+        data_addr: context.node.own_address.data(),
         chunk_bytes: CHUNK_BYTES as u32,
         held,
     }))
@@ -85,10 +83,10 @@ async fn version(context: &WriteContext, name: &str) -> Result<Option<u64>, Stop
 
 /// Refuses an upload early that would fill the disk. The final check is made when chunks are stored.
 async fn has_space(context: &WriteContext, to_come: u64) -> Result<(), Stop> {
-    let reserve = context.config.chunks.min_free();
+    let reserve = context.node.chunks.min_free();
     let is_enough = |free: u64| free.saturating_sub(reserve) >= to_come;
     // Only the file system itself may cause a refusal, because space may have been freed a moment ago.
-    if context.config.chunks.free_now().is_some_and(is_enough) {
+    if context.node.chunks.free_now().is_some_and(is_enough) {
         return Ok(());
     }
     context.chunks(move |chunks| chunks.would_fit(to_come)).await.map_err(|error| {

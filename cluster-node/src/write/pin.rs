@@ -38,7 +38,7 @@ pub(super) async fn pin(
     hashes: Vec<Hash>,
     depth: u32,
 ) -> Result<PinOutcome, PinError> {
-    let (catalogue, chunks) = (context.config.catalogue.clone(), context.config.chunks.clone());
+    let (catalogue, chunks) = (context.node.catalogue.clone(), context.node.chunks.clone());
     let call = move || look(&chunks, catalogue.collect_number(), &hashes, depth);
     context.blocking(call).await
 }
@@ -49,7 +49,7 @@ pub(super) async fn pin_durably(
     hashes: Vec<Hash>,
     depth: u32,
 ) -> Result<PinOutcome, PinError> {
-    let (catalogue, chunks) = (context.config.catalogue.clone(), context.config.chunks.clone());
+    let (catalogue, chunks) = (context.node.catalogue.clone(), context.node.chunks.clone());
     let call = move || {
         let held = look(&chunks, catalogue.collect_number(), &hashes, depth)?;
         if held.missing.is_empty() {

@@ -11,7 +11,7 @@ use super::answer::{self, Stop};
 /// Checks the task and proposes it.
 pub(super) async fn put(context: &WriteContext, task: v1::Put, term: u64) -> Result<Kind, Stop> {
     name::check_content(&task.name, task.data.len()).map_err(|error| answer::invalid(error.to_string()))?;
-    answer::check_object(&context.config.catalogue, &task.name, &task.object)?;
+    answer::check_object(&context.node.catalogue, &task.name, &task.object)?;
     let operation = answer::check_operation(task.operation)?;
     if task.data.len() > INLINE_BYTES {
         let why =
@@ -28,12 +28,12 @@ pub(super) async fn put(context: &WriteContext, task: v1::Put, term: u64) -> Res
     context.leads(term)?;
     // Apply must not fail, so it may use the reserve. Writes by clients are therefore refused here if they would need it.
     let bytes = task.data.len() as u64;
-    if !context.config.chunks.has_room_now(bytes)
+    if !context.node.chunks.has_room_now(bytes)
         && let Err(refusal) = context.chunks(move |chunks| chunks.has_room(bytes)).await
     {
         return Err(context.without_room(bytes, refusal.into()).await);
     }
-    let _open = context.config.proposer.unpaused().await;
+    let _open = context.node.proposer.unpaused().await;
     let name = task.name.clone();
     let put = v1::PutSmall {
         name: task.name,
@@ -46,5 +46,5 @@ pub(super) async fn put(context: &WriteContext, task: v1::Put, term: u64) -> Res
         revision: task.revision,
     };
     let command = v1::Command { operation: Some(operation), kind: Some(command::Kind::Put(put)) };
-    answer::of(context.config.proposer.propose(command, term).await, &name)
+    answer::of(context.node.proposer.propose(command, term).await, &name)
 }

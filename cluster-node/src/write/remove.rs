@@ -12,9 +12,9 @@ pub(super) async fn remove(context: &WriteContext, task: v1::Delete, term: u64) 
     let operation = answer::check_operation(task.operation)?;
     context.leads(term)?;
     let mut remove = v1::Remove { name: task.name.clone(), condition: task.condition, ..Default::default() };
-    if context.config.catalogue.level() >= level::HISTORY {
+    if context.node.catalogue.level() >= level::HISTORY {
         (remove.marks_missing, remove.if_object) = (task.marks_missing, task.if_object);
     }
     let command = v1::Command { operation: Some(operation), kind: Some(command::Kind::Remove(remove)) };
-    answer::of(context.config.proposer.propose(command, term).await, &task.name)
+    answer::of(context.node.proposer.propose(command, term).await, &task.name)
 }

@@ -104,10 +104,10 @@ impl Seal<'_> {
     }
 
     async fn ask_once(&self, node: u64) -> Result<u64, Failure> {
-        let config = &self.context.config;
+        let peers = &self.context.node.peers;
         let unknown = || Failure::new(Code::Unavailable, "its address is not known");
-        let channel = config.peers.channel(node).ok_or_else(unknown)?;
-        let target = config.peers.target(node);
+        let channel = peers.channel(node).ok_or_else(unknown)?;
+        let target = peers.target(node);
         let mut peer = v1::peer_client::PeerClient::with_interceptor(channel, target);
         let request = v1::SealRequest {
             chunks: self.chunks.clone(),
@@ -130,7 +130,7 @@ impl Seal<'_> {
 
     /// Waits until this node no longer leads in the term in which the seal began.
     fn lost(&self) -> impl Future<Output = ()> + use<> {
-        let (mut view, term) = (self.context.config.raft.view(), self.view.term);
+        let (mut view, term) = (self.context.node.raft.view(), self.view.term);
         async move {
             // An error means that Raft has stopped.
             let _ = view.wait_for(|view| view.term != term || !view.leading).await;

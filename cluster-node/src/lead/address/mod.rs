@@ -28,15 +28,15 @@ use crate::tree::position::Notice;
 const SURVEY_INTERVAL: Duration = Duration::from_millis(750);
 
 /// Works until shutdown, whenever this node leads.
-pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
-    if lead.config.exposure.is_none() {
+pub(super) async fn run(lead: &Lead, shutdown: CancellationToken) {
+    if lead.node.config.exposure.is_none() {
         return;
     }
     let needs_authority = Notify::new();
     let surveying = async {
         loop {
             lead.pause(Duration::from_millis(1)).await;
-            lead_one_term(&lead, &needs_authority).await;
+            lead_one_term(lead, &needs_authority).await;
         }
     };
     // A write may take long, and must not hold up the move of the address.
@@ -44,7 +44,7 @@ pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
         loop {
             needs_authority.notified().await;
             if let Some(term) = lead.leading_term() {
-                authorities::complete(&lead, term).await;
+                authorities::complete(lead, term).await;
             }
         }
     };
@@ -53,10 +53,10 @@ pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
 
 async fn lead_one_term(lead: &Lead, needs_authority: &Notify) {
     let Some(term) = lead.leading_term() else { return };
-    let mut choice = Choice::new(lead.tree.notices().borrow().address_owner, Instant::now());
-    let mut changes = lead.catalogue.access_changes();
+    let mut choice = Choice::new(lead.node.tree.notices().borrow().address_owner, Instant::now());
+    let mut changes = lead.node.catalogue.access_changes();
     while lead.leading_term() == Some(term) {
-        let (began, settings) = (Instant::now(), lead.exposure.settings());
+        let (began, settings) = (Instant::now(), lead.node.exposure.settings());
         if settings.lan() != Lan::Off
             || settings.is_on(TextSetting::Mdns)
             || settings.is_set(TextSetting::Address)
@@ -65,8 +65,8 @@ async fn lead_one_term(lead: &Lead, needs_authority: &Notify) {
             if lead.leading_term() != Some(term) {
                 return;
             }
-            let agreed_ms = clock::agreed_ms(&lead.view.borrow().voters, &reports);
-            lead.tree.announce(Notice {
+            let agreed_ms = clock::agreed_ms(&lead.node.view.borrow().voters, &reports);
+            lead.node.tree.announce(Notice {
                 address_owner: choice.review(&reports, agreed_ms, Instant::now()),
                 agreed_ms,
             });
@@ -76,7 +76,7 @@ async fn lead_one_term(lead: &Lead, needs_authority: &Notify) {
                 needs_authority.notify_one();
             }
         } else {
-            lead.tree.announce(Notice::default());
+            lead.node.tree.announce(Notice::default());
         }
         let _ = timeout_at(began + SURVEY_INTERVAL, changes.changed()).await;
     }
@@ -85,11 +85,11 @@ async fn lead_one_term(lead: &Lead, needs_authority: &Notify) {
 /// The reports of the nodes that answer in time.
 async fn survey(lead: &Lead) -> Vec<NodeReport> {
     let ask = |node: u64| async move {
-        if node == lead.raft.id() {
-            return Some(lead.report.borrow().clone());
+        if node == lead.node.raft.id() {
+            return Some(lead.reporter.latest().borrow().clone());
         }
-        timeout(SURVEY_INTERVAL, lead.peers.report(node, StateRequest::default())).await.ok()?
+        timeout(SURVEY_INTERVAL, lead.node.peers.report(node, StateRequest::default())).await.ok()?
     };
-    let members = lead.nearest_nodes().into_iter().filter(|node| !lead.catalogue.has_removed(*node));
+    let members = lead.nearest_nodes().into_iter().filter(|node| !lead.node.catalogue.has_removed(*node));
     join_all(members.map(ask)).await.into_iter().flatten().collect()
 }

@@ -53,7 +53,8 @@ pub(in crate::lead) async fn change(lead: &Lead, task: v1::ChangeHistory, term: 
     let kind = command::Kind::History(v1::HistoryChange { kind: Some(kind) });
     let done = |changed| Answer::Done(outcome::Kind::HistoryChanged(changed));
     let nothing = v1::HistoryChanged::default();
-    match lead.proposer.propose(v1::Command { operation: Some(operation), kind: Some(kind) }, term).await {
+    match lead.node.proposer.propose(v1::Command { operation: Some(operation), kind: Some(kind) }, term).await
+    {
         Ok(Applied::Configured) => done(nothing),
         Ok(Applied::SnapshotAdded(moment)) => done(v1::HistoryChanged { snapshot: Some(moment), ..nothing }),
         Ok(Applied::Released(released)) => done(v1::HistoryChanged { released: Some(*released), ..nothing }),

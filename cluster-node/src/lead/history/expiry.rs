@@ -24,10 +24,10 @@ const SURPLUS_STEPS: u64 = 1024;
 /// Runs for ever.
 pub(super) async fn run(lead: &Lead) {
     // Signals changes of the level and of settings, also those of buckets, and removed snapshots.
-    let mut changes = lead.catalogue.access_changes();
+    let mut changes = lead.node.catalogue.access_changes();
     loop {
         lead.pause(Duration::ZERO).await;
-        let pause = match lead.leading_term().filter(|_| lead.catalogue.level() >= level::HISTORY) {
+        let pause = match lead.leading_term().filter(|_| lead.node.catalogue.level() >= level::HISTORY) {
             Some(term) => propose_due(lead, term).await.unwrap_or_else(|error| {
                 tracing::debug!(%error, "old records were not released, which is tried again");
                 SEARCH_INTERVAL_RANGE.0

@@ -90,8 +90,8 @@ async fn page(
     after: v1::HistoryCursor,
     unheard: Unheard,
 ) -> Result<(v1::HistoryPage, BTreeSet<Hash>), NotLost> {
-    lead.raft.barrier(RPC).await?;
-    if lead.chunks.missing_count() == 0 && !lead.catalogue.placement().is_selective() {
+    lead.node.raft.barrier(RPC).await?;
+    if lead.node.chunks.missing_count() == 0 && !lead.node.catalogue.placement().is_selective() {
         return Ok(Default::default());
     }
     let (mut damaged, next) = read(lead, move |catalogue, chunks| catalogue.damaged(chunks, &after)).await?;
@@ -103,18 +103,18 @@ async fn page(
 
 /// Checks that a `DropLost` may be proposed.
 pub(super) async fn check(lead: &Lead, lost: v1::DropLost) -> Result<(), NotLost> {
-    let placement = lead.catalogue.placement();
+    let placement = lead.node.catalogue.placement();
     check_once(lead, lost.clone()).await?;
     // A chunk may have moved from a node that had yet to answer to one that had answered. Under one placement, it then stays there.
     if placement.is_selective() {
         check_once(lead, lost).await?;
     }
-    if placement.index == lead.catalogue.placement().index { Ok(()) } else { Err(NotLost::Held) }
+    if placement.index == lead.node.catalogue.placement().index { Ok(()) } else { Err(NotLost::Held) }
 }
 
 async fn check_once(lead: &Lead, v1::DropLost { name, version }: v1::DropLost) -> Result<(), NotLost> {
-    lead.raft.barrier(RPC).await?;
-    let is_past = lead.catalogue.applied().at.is_some_and(|at| version <= at.index);
+    lead.node.raft.barrier(RPC).await?;
+    let is_past = lead.node.catalogue.applied().at.is_some_and(|at| version <= at.index);
     let may_drop =
         match read(lead, move |catalogue, chunks| catalogue.lacking_of(chunks, &name, version)).await? {
             Some(lacking) => !lacking_everywhere(lead, &lacking, Unheard::MayHaveAll).await?.is_empty(),
@@ -130,14 +130,14 @@ async fn lacking_everywhere(
     lacking: &[Hash],
     unheard: Unheard,
 ) -> Result<BTreeSet<Hash>, NotLost> {
-    let nodes = Nodes::of(&lead.catalogue, lead.config.world.blocking).await?;
+    let nodes = Nodes::of(&lead.node.catalogue, lead.node.world.blocking).await?;
     // Voters that are being removed are no members any more, but still have their chunks.
     let mut others: BTreeSet<u64> = nodes.members.iter().map(|member| member.id).collect();
-    let silent = lead.raft.silent(RPC);
+    let silent = lead.node.raft.silent(RPC);
     others.extend(lead.nearest_nodes().into_iter().filter(|node| !silent.contains(node)));
-    others.remove(&lead.raft.id());
+    others.remove(&lead.node.raft.id());
     // A folder that has come back under a new id answers for its former ones.
-    let census = lead.spread.census();
+    let census = lead.node.spread.census();
     for former in census
         .reports
         .values()
@@ -151,7 +151,7 @@ async fn lacking_everywhere(
     }
     let mut lost = BTreeSet::new();
     for asked in lacking.chunks(HAVE_HASHES) {
-        let answers = join_all(others.iter().map(|node| lead.peers.lacking(*node, asked))).await;
+        let answers = join_all(others.iter().map(|node| lead.node.peers.lacking(*node, asked))).await;
         let mut nowhere: BTreeSet<Hash> = asked.iter().copied().collect();
         for (node, answer) in others.iter().zip(answers) {
             match answer {
@@ -165,8 +165,8 @@ async fn lacking_everywhere(
         lost.append(&mut nowhere);
     }
     if !lost.is_empty() && unheard == Unheard::MayHaveAll {
-        check_disks(&lead.report.borrow())?;
-        let asked = others.iter().map(|node| lead.peers.report(*node, v1::StateRequest::default()));
+        check_disks(&lead.reporter.latest().borrow())?;
+        let asked = others.iter().map(|node| lead.node.peers.report(*node, v1::StateRequest::default()));
         let reports = join_all(asked).await;
         for (node, report) in others.iter().zip(reports) {
             check_disks(&report.ok_or(NotLost::Silent(*node))?)?;

@@ -34,8 +34,8 @@ enum TrimError {
 }
 
 /// Releases old records while this node leads, until shutdown.
-pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
-    shutdown.run_until_cancelled(async { tokio::join!(expiry::run(&lead), room::run(&lead)) }).await;
+pub(super) async fn run(lead: &Lead, shutdown: CancellationToken) {
+    shutdown.run_until_cancelled(async { tokio::join!(expiry::run(lead), room::run(lead)) }).await;
 }
 
 /// `ReadHistory` in the leader queue reads nothing. It lets a client whose read was refused wait while the level rises.
@@ -47,7 +47,7 @@ pub(super) async fn await_level(lead: &Lead) -> Answer {
 /// Proposes a change of the leader's own, and returns what it has released.
 async fn propose(lead: &Lead, kind: Kind, term: u64) -> Result<v1::Released, ProposeError> {
     let kind = Some(command::Kind::History(v1::HistoryChange { kind: Some(kind) }));
-    Ok(match lead.proposer.propose(v1::Command { operation: None, kind }, term).await? {
+    Ok(match lead.node.proposer.propose(v1::Command { operation: None, kind }, term).await? {
         Applied::Released(released) => *released,
         _ => v1::Released::default(),
     })
@@ -63,6 +63,6 @@ async fn read<T: Send + 'static>(
     lead: &Lead,
     call: impl FnOnce(&Catalogue, &Chunks) -> T + Send + 'static,
 ) -> T {
-    let (catalogue, chunks) = (lead.catalogue.clone(), lead.chunks.clone());
-    lead.config.world.blocking.run(move || call(&catalogue, &chunks)).await
+    let (catalogue, chunks) = (lead.node.catalogue.clone(), lead.node.chunks.clone());
+    lead.node.world.blocking.run(move || call(&catalogue, &chunks)).await
 }

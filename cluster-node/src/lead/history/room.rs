@@ -6,7 +6,6 @@
 //! - No clock is asked.
 
 use std::cmp::Reverse;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use gossamer_proto::disk::{self, DiskState};
@@ -38,11 +37,11 @@ pub(super) async fn run(lead: &Lead) {
         if released.0 != term {
             released = (term, applied_index(lead));
         }
-        let v1::Retained { undo, snapshots, .. } = lead.catalogue.retained();
+        let v1::Retained { undo, snapshots, .. } = lead.node.catalogue.retained();
         let retains = undo.into_iter().chain(snapshots).any(|usage| usage.bytes > 0);
         // A write that waits for room is tried again and again, and so shows in this counter.
-        let before = std::mem::replace(&mut led, lead.led.load(Ordering::Relaxed));
-        let is_idle = before == led && lead.chunks.shortfall().lacking_bytes == 0;
+        let before = std::mem::replace(&mut led, lead.reporter.leader_tasks());
+        let is_idle = before == led && lead.node.chunks.shortfall().lacking_bytes == 0;
         if !retains || (is_idle && checked.elapsed() < IDLE_CHECK_INTERVAL) {
             continue;
         }
@@ -57,30 +56,30 @@ pub(super) async fn run(lead: &Lead) {
 }
 
 fn applied_index(lead: &Lead) -> u64 {
-    lead.catalogue.applied().at.map_or(0, |at| at.index)
+    lead.node.catalogue.applied().at.map_or(0, |at| at.index)
 }
 
 /// Returns the bytes that have to be released so that this node and a majority can store. `None` if that would not help.
 async fn lacking(lead: &Lead, released_index: u64) -> Option<u64> {
-    let own = lead.chunks.shortfall();
-    if own.lacking_bytes > 0 && lead.succession.find_room(own.wanted_bytes).await {
+    let own = lead.node.chunks.shortfall();
+    if own.lacking_bytes > 0 && lead.node.succession.find_room(own.wanted_bytes).await {
         return None;
     }
-    if lead.catalogue.placement().is_spread() {
+    if lead.node.catalogue.placement().is_spread() {
         // A full node has substitutes, so only the leader counts, and uploads that have found none.
         return Some(
-            Box::pin(lead.spread.lacking_bytes())
+            Box::pin(lead.node.spread.lacking_bytes())
                 .await
-                .max(own.lacking_bytes.min(lead.chunks.shortfall().lacking_bytes)),
+                .max(own.lacking_bytes.min(lead.node.chunks.shortfall().lacking_bytes)),
         );
     }
-    let view = lead.view.borrow().clone();
+    let view = lead.node.view.borrow().clone();
     let mut reports = lead.reports(&view.voters).await;
     for report in reports.iter_mut().filter(|report| report.applied_index < released_index) {
         report.lacking_bytes = 0;
     }
-    let lacking_bytes = lead.chunks.shortfall().lacking_bytes.min(own.lacking_bytes);
-    reports.push(NodeReport { lacking_bytes, ..lead.report.borrow().clone() });
+    let lacking_bytes = lead.node.chunks.shortfall().lacking_bytes.min(own.lacking_bytes);
+    reports.push(NodeReport { lacking_bytes, ..lead.reporter.latest().borrow().clone() });
     Some(lacking_on_majority(&view.configs, &reports)?.max(lacking_bytes))
 }
 
@@ -102,17 +101,17 @@ fn lacking_on_majority(configs: &[Vec<u64>], reports: &[NodeReport]) -> Option<u
 /// Releases old records until `bytes` are on their way back, beginning with the bucket that frees most.
 async fn release(lead: &Lead, mut bytes: u64, term: u64) -> Result<(), TrimError> {
     let (before, snapshots) =
-        (lead.chunks.released_bytes(), read(lead, |catalogue, _| catalogue.snapshots()).await?);
+        (lead.node.chunks.released_bytes(), read(lead, |catalogue, _| catalogue.snapshots()).await?);
     // What a removed snapshot is still releasing may be enough.
     if snapshots.iter().any(|snapshot| snapshot.is_removed) {
         return Ok(());
     }
     let releasable = read(lead, |catalogue, chunks| catalogue.releasable(chunks)).await?;
-    bytes = bytes.saturating_sub(lead.chunks.released_bytes() - before);
+    bytes = bytes.saturating_sub(lead.node.chunks.released_bytes() - before);
     if !(1..=releasable.bytes()).contains(&bytes) {
         return Ok(());
     }
-    let margin = (lead.report.borrow().stored_bytes / MARGIN_DIVISOR).min(MAX_MARGIN_BYTES);
+    let margin = (lead.reporter.latest().borrow().stored_bytes / MARGIN_DIVISOR).min(MAX_MARGIN_BYTES);
     let mut buckets: Vec<_> = releasable.undo.into_iter().filter(|(_, held)| *held > 0).collect();
     buckets.sort_by_key(|(_, held)| Reverse(*held));
     for (bucket, held) in buckets {
@@ -137,15 +136,15 @@ async fn release(lead: &Lead, mut bytes: u64, term: u64) -> Result<(), TrimError
 /// Releases the oldest records of a bucket until `bytes` are freed, and returns how many were. Apply counts the sizes of records, so it
 /// is asked again if they shared their chunks.
 async fn trim(lead: &Lead, bucket: &str, bytes: u64, margin: u64, term: u64) -> Result<u64, TrimError> {
-    let (before, mut freed) = (lead.chunks.released_bytes(), 0);
+    let (before, mut freed) = (lead.node.chunks.released_bytes(), 0);
     loop {
         let at_least = v1::Usage { records: 0, bytes: bytes + margin - freed };
         let released = propose(lead, early_trim(bucket, at_least), term).await?;
         while read(lead, |_, chunks| chunks.is_dereferencing()).await? {
-            lead.chunks.suspend_deferring();
+            lead.node.chunks.suspend_deferring();
             sleep(DEREFERENCE_POLL_INTERVAL).await;
         }
-        freed = lead.chunks.released_bytes() - before;
+        freed = lead.node.chunks.released_bytes() - before;
         let is_empty = released.dropped.unwrap_or_default().bytes < at_least.bytes;
         let is_done = if released.more { freed >= bytes + margin } else { freed >= bytes || is_empty };
         if is_done {

@@ -7,7 +7,7 @@ use gossamer_proto::v1::command::Kind;
 use crate::lead::Lead;
 
 pub(super) fn cause(lead: &Lead, change: &Kind) -> String {
-    let access = lead.catalogue.access();
+    let access = lead.node.catalogue.access();
     let keys = || access.iter().flat_map(|access| access.clients.keys.values());
     let (name, grants, revoked) = match change {
         Kind::AddKey(_) if keys().count() >= KEYS => {

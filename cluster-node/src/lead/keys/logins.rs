@@ -35,7 +35,7 @@ pub(super) async fn change(
         return answer;
     }
     let command = v1::Command { operation: Some(operation), kind: Some(Kind::ChangeLogin(change.clone())) };
-    match lead.proposer.propose(command, term).await {
+    match lead.node.proposer.propose(command, term).await {
         Ok(Applied::Configured) => DONE,
         Ok(Applied::Invalid) => {
             refusal(lead, &change).unwrap_or_else(|| unavailable("the key was changed a moment ago"))
@@ -59,7 +59,9 @@ async fn prepare(lead: &Lead, by: u64, change: &mut v1::ChangeLogin) -> Option<A
     if let Some(answer) = lacks(lead, level::LOGINS, "this").await {
         return Some(answer);
     }
-    let Some(access) = lead.catalogue.access() else { return Some(unavailable("no catalogue here yet")) };
+    let Some(access) = lead.node.catalogue.access() else {
+        return Some(unavailable("no catalogue here yet"));
+    };
     if let Some(Change::Invite(_)) = change.change
         && let Some(inviter) = access.clients.keys.get(&by).filter(|key| key.record.until_ms > 0)
         && let Some((_, invited)) = access.clients.named(&change.name)
@@ -71,7 +73,7 @@ async fn prepare(lead: &Lead, by: u64, change: &mut v1::ChangeLogin) -> Option<A
         );
         return Some(definite(Code::Refused, why));
     }
-    let Some(now_ms) = median_ms(lead, lead.config.world.clock.unix_ms()).await else {
+    let Some(now_ms) = median_ms(lead, lead.node.world.clock.unix_ms()).await else {
         return Some(unavailable("the clocks of most voters are not known"));
     };
     change.now_ms = now_ms;
@@ -81,13 +83,15 @@ async fn prepare(lead: &Lead, by: u64, change: &mut v1::ChangeLogin) -> Option<A
 /// Whether this accepts an invitation, and is not the repetition of a request that has succeeded.
 fn is_new_acceptance(lead: &Lead, change: &v1::ChangeLogin) -> bool {
     let Some(Change::Accept(accept)) = &change.change else { return false };
-    let known = lead.catalogue.access().zip(accept.session.as_ref());
+    let known = lead.node.catalogue.access().zip(accept.session.as_ref());
     !known.is_some_and(|(access, session)| access.clients.has_public_key(&session.public_key))
 }
 
 /// Why the catalogue refuses this change now, if it does.
 fn refusal(lead: &Lead, change: &v1::ChangeLogin) -> Option<Answer> {
-    let Some(access) = lead.catalogue.access() else { return Some(unavailable("no catalogue here yet")) };
+    let Some(access) = lead.node.catalogue.access() else {
+        return Some(unavailable("no catalogue here yet"));
+    };
     let name = &change.name;
     let time = |unix_ms| date::of_ms(unix_ms).strftime("%Y-%m-%d %H:%M UTC");
     let another = format!("ask for another one, which `gossamer invite {name}` makes");
@@ -130,16 +134,18 @@ fn refusal(lead: &Lead, change: &v1::ChangeLogin) -> Option<Answer> {
 
 /// When the next child key is to be removed.
 pub(in crate::lead) fn next_removal_ms(lead: &Lead) -> Option<u64> {
-    lead.catalogue.access()?.clients.children().filter_map(|(_, child)| child.removal_ms()).min()
+    lead.node.catalogue.access()?.clients.children().filter_map(|(_, child)| child.removal_ms()).min()
 }
 
 /// Removes the child keys whose time is over.
 pub(in crate::lead) async fn end_due(lead: &Lead, term: u64) {
-    let own_ms = lead.config.world.clock.unix_ms();
+    let own_ms = lead.node.world.clock.unix_ms();
     if next_removal_ms(lead).is_none_or(|next_ms| own_ms < next_ms) {
         return;
     }
-    let Some((now_ms, access)) = median_ms(lead, own_ms).await.zip(lead.catalogue.access()) else { return };
+    let Some((now_ms, access)) = median_ms(lead, own_ms).await.zip(lead.node.catalogue.access()) else {
+        return;
+    };
     for key in access.clients.keys.values() {
         let due = key
             .logins
@@ -152,7 +158,7 @@ pub(in crate::lead) async fn end_due(lead: &Lead, term: u64) {
         }
         let (name, change) = (&key.record.name, Some(Change::End(v1::EndChildKeys { ids })));
         let kind = Some(Kind::ChangeLogin(v1::ChangeLogin { name: name.clone(), now_ms, change }));
-        if let Err(error) = lead.proposer.propose(v1::Command { operation: None, kind }, term).await {
+        if let Err(error) = lead.node.proposer.propose(v1::Command { operation: None, kind }, term).await {
             tracing::info!(name, %error, "expired login sessions are yet to be ended");
         }
     }

@@ -18,22 +18,22 @@ impl Founder {
     /// Proposes the founder's row if this node is the founder and the row is missing. Called before the voters change: while the founder is
     /// the only voter no other node can lead, so the row exists before another leader could need it.
     pub(super) async fn note(&mut self, lead: &Lead, term: u64) -> Result<(), ProposeError> {
-        if self.noted || lead.raft.id() != FOUNDER {
+        if self.noted || lead.node.raft.id() != FOUNDER {
             return Ok(());
         }
-        let catalogue = lead.catalogue.clone();
-        let members = lead.config.world.blocking.run(move || catalogue.members()).await;
+        let catalogue = lead.node.catalogue.clone();
+        let members = lead.node.world.blocking.run(move || catalogue.members()).await;
         let members = members.map_err(|error| ProposeError::Refused(error.to_string()))?;
         if !members.iter().any(|(node, _)| *node == FOUNDER) {
-            let storage_id = lead.report.borrow().storage_id.clone();
+            let storage_id = lead.reporter.latest().borrow().storage_id.clone();
             let kind = Some(command::Kind::Admit(v1::Admit {
                 storage_id,
                 founder: true,
-                capacity: lead.config.children,
+                capacity: lead.node.config.children,
                 // The level may not have keys yet. The founder shows its key like every other member.
                 machine_key: Bytes::new(),
             }));
-            lead.proposer.propose(v1::Command { operation: None, kind }, term).await?;
+            lead.node.proposer.propose(v1::Command { operation: None, kind }, term).await?;
         }
         self.noted = true;
         Ok(())

@@ -40,7 +40,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 const MAX_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Checks the membership until shutdown.
-pub async fn run(lead: Lead, shutdown: CancellationToken) {
+pub(super) async fn run(lead: &Lead, shutdown: CancellationToken) {
     // The term in which this node leads, and when it first noticed that.
     let mut led = (0, Instant::now());
     let mut founder = Founder::default();
@@ -52,7 +52,7 @@ pub async fn run(lead: Lead, shutdown: CancellationToken) {
         let wait = async {
             if let Some(last) = settled {
                 // An error means that Raft has ended, and this task soon will.
-                let _ = timeout(MAX_CHECK_INTERVAL, lead.raft.applied(last + 1)).await;
+                let _ = timeout(MAX_CHECK_INTERVAL, lead.node.raft.applied(last + 1)).await;
             }
             lead.pause(pause).await;
         };
@@ -62,12 +62,12 @@ pub async fn run(lead: Lead, shutdown: CancellationToken) {
         }
         settled = None;
         let Some(term) = lead.leading_term() else { continue };
-        let last = lead.view.borrow().applied.map_or(0, |at| at.index);
+        let last = lead.node.view.borrow().applied.map_or(0, |at| at.index);
         if led.0 != term {
             led = (term, Instant::now());
         }
-        let outcome = match founder.note(&lead, term).await {
-            Ok(()) => check(&lead, &mut replicas, term, led.1).await,
+        let outcome = match founder.note(lead, term).await {
+            Ok(()) => check(lead, &mut replicas, term, led.1).await,
             Err(error) => Err(error),
         };
         match outcome {
@@ -99,11 +99,11 @@ async fn check(
     term: u64,
     since: Instant,
 ) -> Result<CheckOutcome, ProposeError> {
-    let view = lead.view.borrow().clone();
+    let view = lead.node.view.borrow().clone();
     if view.configs.len() > 1 {
         // A former leader began this change and was lost. The newer set is the one that it wanted.
         if let Some(wanted) = view.configs.last() {
-            lead.raft.change_voters(wanted.clone(), true).await?;
+            lead.node.raft.change_voters(wanted.clone(), true).await?;
         }
         return Ok(CheckOutcome::Fine);
     }
@@ -112,14 +112,14 @@ async fn check(
         view.replicas.iter().copied().filter(|replica| known.retired.contains_key(replica)).collect();
     if !dropped.is_empty() {
         tracing::info!(?dropped, "removing the replicas of removed nodes");
-        lead.raft.remove_replicas(dropped).await?;
+        lead.node.raft.remove_replicas(dropped).await?;
         return Ok(CheckOutcome::Fine);
     }
     if replicas.settle(lead, &view, &known, since).await? {
         return Ok(CheckOutcome::Fine);
     }
     if view.replicas.is_empty() && !known.has_leaving() {
-        let nodes = Nodes::of(&lead.catalogue, lead.config.world.blocking).await.map_err(unreadable)?;
+        let nodes = Nodes::of(&lead.node.catalogue, lead.node.world.blocking).await.map_err(unreadable)?;
         let all_vote = nodes.members.iter().all(|member| view.voters.contains(&member.id));
         return Ok(if all_vote { CheckOutcome::Settled } else { CheckOutcome::Fine });
     }
@@ -129,18 +129,18 @@ async fn check(
         retire(lead, term, now.superseded).await?;
         return Ok(CheckOutcome::Fine);
     }
-    if now.retired.contains_key(&view.id) && lead.succession.hand_over(Reason::Removed).await {
+    if now.retired.contains_key(&view.id) && lead.node.succession.hand_over(Reason::Removed).await {
         return Ok(CheckOutcome::Fine);
     }
     if wanted(&now).is_none_or(|change| !is_safe(&now, &change)) {
         return Ok(CheckOutcome::Fine);
     }
-    let _paused = lead.proposer.pause().await;
+    let _paused = lead.node.proposer.pause().await;
     // Commits are paused now, but one whose outcome is unknown may be in the log and still be applied. Such a commit lies before the entry
     // that is proposed here. A member that has applied this entry and is ready therefore holds everything that can be acknowledged before
     // the voters change.
     let behind = mark(lead, term).await?;
-    let view = lead.view.borrow().clone();
+    let view = lead.node.view.borrow().clone();
     let now = situation(lead, &view, Some(behind), since).await?;
     match wanted(&now) {
         // The answers are valid only if this node has led without interruption: another leader would not have paused its commits.
@@ -149,7 +149,7 @@ async fn check(
         {
             tracing::info!(from = ?view.voters, to = ?change.voters, "changing the voters");
             let left = view.voters.into_iter().filter(|voter| !change.voters.contains(voter)).collect();
-            lead.raft.change_voters(change.voters, change.retain).await?;
+            lead.node.raft.change_voters(change.voters, change.retain).await?;
             if !change.retain {
                 retire(lead, term, left).await?;
             }
@@ -168,10 +168,10 @@ async fn situation(
     since: Instant,
 ) -> Result<Situation, ProposeError> {
     let mut now = survey::known(lead, view).await.map_err(unreadable)?;
-    let silence = Duration::from_millis(lead.catalogue.setting(Setting::ReplaceAfter));
+    let silence = Duration::from_millis(lead.node.catalogue.setting(Setting::ReplaceAfter));
     // A new leader cannot call a voter gone before it has listened for as long as a voter may be silent.
     if since.elapsed() > silence {
-        now.gone.extend(lead.raft.silent(silence));
+        now.gone.extend(lead.node.raft.silent(silence));
     }
     survey::situation(lead, view, settled, now).await.map_err(unreadable)
 }
@@ -184,7 +184,7 @@ fn unreadable(error: BackendError) -> ProposeError {
 async fn retire(lead: &Lead, term: u64, nodes: Vec<u64>) -> Result<(), ProposeError> {
     for node in nodes {
         let kind = Some(command::Kind::Retire(v1::Retire { node, ..v1::Retire::default() }));
-        lead.proposer.propose(v1::Command { operation: None, kind }, term).await?;
+        lead.node.proposer.propose(v1::Command { operation: None, kind }, term).await?;
     }
     Ok(())
 }
@@ -192,7 +192,7 @@ async fn retire(lead: &Lead, term: u64, nodes: Vec<u64>) -> Result<(), ProposeEr
 /// Proposes an entry that changes nothing, and returns its index once it is applied on this node.
 pub(super) async fn mark(lead: &Lead, term: u64) -> Result<u64, ProposeError> {
     let kind = Some(command::Kind::Mark(v1::MarkDigest {}));
-    match lead.proposer.propose(v1::Command { operation: None, kind }, term).await? {
+    match lead.node.proposer.propose(v1::Command { operation: None, kind }, term).await? {
         Applied::Marked { index } => Ok(index),
         other => Err(ProposeError::Unknown(format!("a mark was applied as {other:?}"))),
     }

@@ -39,11 +39,11 @@ pub(in crate::lead) async fn remove(
         return definite(Code::Invalid, "a removal needs an operation with a session of 16 bytes");
     };
     // This node must see everything that the previous leader acknowledged.
-    if let Err(error) = lead.raft.barrier(RPC).await {
+    if let Err(error) = lead.node.raft.barrier(RPC).await {
         return unavailable(error.to_string());
     }
     if task.stolen {
-        if lead.config.trust.token().is_none() {
+        if lead.node.config.trust.token().is_none() {
             return definite(Code::Refused, "this cluster has no token, so it can shut nobody out");
         }
         if let Some(answer) = lacks(lead, level::LEAKS, "--stolen").await {
@@ -68,7 +68,7 @@ pub(in crate::lead) async fn remove(
         Ok(NextStep::Answered(answer)) => return *answer,
         Err(error) => return unavailable(error.to_string()),
     }
-    let mut view = lead.view.clone();
+    let mut view = lead.node.view.clone();
     let left = view.wait_for(|view| !view.leading || view.term != term || has_left(view, task.node));
     let wait_until =
         deadline.checked_sub(ANSWER_MARGIN).unwrap_or(deadline).min(Instant::now() + LEAVE_TIMEOUT);
@@ -84,7 +84,7 @@ pub(in crate::lead) async fn remove(
 
 /// Replaces the token, if need be, and answers. If this leader fails before that, the next leader replaces the token.
 async fn gone(lead: &Lead, before: bool, term: u64) -> Answer {
-    let access = lead.catalogue.access().unwrap_or_default();
+    let access = lead.node.catalogue.access().unwrap_or_default();
     let exposure = token::exposure(lead);
     // After a theft, the replacement cuts off the standalone queue servers, and one of them may carry this answer. It then follows with the
     // leader's next check.
@@ -120,9 +120,9 @@ async fn judge(
     task: &v1::RemoveNode,
     operation: &v1::Operation,
 ) -> Result<NextStep, BackendError> {
-    let view = lead.view.borrow().clone();
-    let (catalogue, asked) = (lead.catalogue.clone(), operation.clone());
-    let known = lead.config.world.blocking.run(move || {
+    let view = lead.node.view.borrow().clone();
+    let (catalogue, asked) = (lead.node.catalogue.clone(), operation.clone());
+    let known = lead.node.world.blocking.run(move || {
         Ok::<_, BackendError>((catalogue.members()?, catalogue.retired()?, catalogue.outcome(&asked)?))
     });
     let (members, retired, outcome) = known.await?;
@@ -166,7 +166,7 @@ async fn judge(
 async fn situation_without(lead: &Lead, view: &View, node: u64) -> Result<Situation, BackendError> {
     let began = Instant::now();
     loop {
-        let settled = lead.view.borrow().applied.map(|at| at.index);
+        let settled = lead.node.view.borrow().applied.map(|at| at.index);
         let mut known = survey::known(lead, view).await?;
         known.retired.entry(node).or_insert(false);
         let now = survey::situation(lead, view, settled, known).await?;
@@ -193,18 +193,19 @@ fn refuse_fewer_voters(now: &Situation) -> Answer {
 /// Marks the node in the log. Returns an answer only if that failed.
 async fn mark(lead: &Lead, task: &v1::RemoveNode, operation: v1::Operation, term: u64) -> Option<Answer> {
     // Before the rise, the machine would keep a valid token. But a node that has never reported may be lost, and prevent the rise.
-    if lead.others.has_heard(task.node)
+    if lead.node.others.has_heard(task.node)
         && let Some(answer) = rising(lead, level::MACHINE_KEYS).await
     {
         return Some(answer);
     }
     // A cluster without a token has no token to replace.
-    let expelled = lead.catalogue.level() >= level::MACHINE_KEYS && lead.config.trust.token().is_some();
+    let expelled =
+        lead.node.catalogue.level() >= level::MACHINE_KEYS && lead.node.config.trust.token().is_some();
     let retire =
         v1::Retire { node: task.node, fewer_voters: task.fewer_voters, expelled, stolen: task.stolen };
     let command = v1::Command { operation: Some(operation), kind: Some(command::Kind::Retire(retire)) };
     let _token_stays = lead.admitting.read().await;
-    match lead.proposer.propose(command, term).await {
+    match lead.node.proposer.propose(command, term).await {
         Ok(Applied::Retired { .. }) => None,
         Ok(Applied::NotFound) => Some(definite(Code::NotFound, format!("there is no node {}", task.node))),
         Ok(Applied::LastNode) => Some(refuse_last_node(task.node)),

@@ -21,8 +21,8 @@ const MAX_LAG_ENTRIES: u64 = 256;
 
 /// Returns what the log says, without asking any member.
 pub(super) async fn known(lead: &Lead, view: &View) -> Result<Situation, BackendError> {
-    let nodes = Nodes::of(&lead.catalogue, lead.config.world.blocking).await?;
-    Ok(Situation::of(view, lead.catalogue.setting(Setting::Voters), nodes.retired.clone()))
+    let nodes = Nodes::of(&lead.node.catalogue, lead.node.world.blocking).await?;
+    Ok(Situation::of(view, lead.node.catalogue.setting(Setting::Voters), nodes.retired.clone()))
 }
 
 /// Asks every other member. If `settled` names an entry, a member counts as holding everything if it has applied that entry, lacks no chunk
@@ -41,10 +41,10 @@ pub(super) async fn situation(
 ) -> Result<Situation, BackendError> {
     let mut reports = reports(lead, view, settled).await;
     let hangs = |report: &NodeReport| DiskState::of(report) == DiskState::Hanging;
-    let replace_after_ms = lead.catalogue.setting(Setting::ReplaceAfter);
+    let replace_after_ms = lead.node.catalogue.setting(Setting::ReplaceAfter);
     let gone = reports.values().filter(|report| hangs(report) && report.disk_waiting_ms > replace_after_ms);
     now.gone.extend(gone.map(|report| report.id));
-    let placement = lead.catalogue.placement();
+    let placement = lead.node.catalogue.placement();
     let listed = placement.nodes.iter().map(|node| node.id).filter(|id| placement.is_arbiter(*id));
     now.arbiters =
         reports.values().filter(|report| is_arbiter(report)).map(|report| report.id).chain(listed).collect();
@@ -62,7 +62,7 @@ pub(super) async fn situation(
     let may_vote = |id: &u64| view.replicas.contains(id) && !now.retired.contains_key(id);
     now.ready = reports.keys().copied().filter(may_vote).collect();
     let former: BTreeSet<u64> = view.voters.iter().chain(&view.replicas).copied().collect();
-    let own = lead.report.borrow().clone();
+    let own = lead.reporter.latest().borrow().clone();
     // After a restore, release 0.3.0 gave a returning folder a second id, which the folder does not know.
     let has_idle_replica = view.replicas.iter().any(|replica| !reports.contains_key(replica));
     let claims: Vec<(u64, &v1::Former)> = reports
@@ -72,8 +72,8 @@ pub(super) async fn situation(
         .filter(|(_, claimed)| has_idle_replica || former.contains(&claimed.node_id))
         .collect();
     if !claims.is_empty() {
-        let catalogue = lead.catalogue.clone();
-        let members = lead.config.world.blocking.run(move || catalogue.members()).await?;
+        let catalogue = lead.node.catalogue.clone();
+        let members = lead.node.world.blocking.run(move || catalogue.members()).await?;
         // The storage id is the proof: only the old folder knew it, and that folder has lost the old node's log.
         let proven = claims.into_iter().filter_map(|(new, former)| {
             let (old, _) = members.iter().find(|(_, storage_id)| *storage_id == former.storage_id)?;
@@ -88,21 +88,24 @@ pub(super) async fn situation(
 }
 
 async fn reports(lead: &Lead, view: &View, settled: Option<u64>) -> BTreeMap<u64, NodeReport> {
-    let silent = lead.raft.silent(RPC);
+    let silent = lead.node.raft.silent(RPC);
     let request = StateRequest { settled: settled.unwrap_or(0), ..StateRequest::default() };
     let members = view.voters.iter().chain(&view.replicas).copied();
     let others: BTreeSet<u64> = members.filter(|id| *id != view.id && !silent.contains(id)).collect();
-    let asked = others.iter().map(|id| async { (*id, lead.peers.report(*id, request.clone()).await) });
+    let asked = others.iter().map(|id| async { (*id, lead.node.peers.report(*id, request.clone()).await) });
     let answers = futures_util::future::join_all(asked).await;
     answers.into_iter().filter_map(|(id, report)| Some((id, report?))).collect()
 }
 
 /// Returns whether this node, the leader, holds everything.
 async fn leader_holds_everything(lead: &Lead, settled: Option<u64>) -> bool {
-    let chunks = lead.chunks.clone();
-    let missing =
-        if lead.catalogue.placement().is_spread() { Chunks::missing_common } else { Chunks::missing_count };
-    lead.config
+    let chunks = lead.node.chunks.clone();
+    let missing = if lead.node.catalogue.placement().is_spread() {
+        Chunks::missing_common
+    } else {
+        Chunks::missing_count
+    };
+    lead.node
         .world
         .blocking
         .run(move || (settled.is_none() || chunks.sync().is_ok()) && missing(&chunks) == 0)

@@ -23,7 +23,7 @@ use super::level::lacks;
 use crate::steal::answer::{Answer, unavailable};
 pub(super) use questions::test_lock;
 use renewals::Mount;
-pub use renewals::Renewals;
+pub(super) use renewals::Renewals;
 
 /// How long a session may be silent if it is in nobody's way, as that of a sleeping laptop.
 const IDLE_SILENCE: Duration = Duration::from_secs(24 * 3600);
@@ -35,17 +35,17 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 const MAX_LISTED_LEASES: usize = 4096;
 
 /// Restarts the count whenever this node gets a majority, without which no mount could renew. Ends abandoned sessions.
-pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
-    let mut view = lead.view.clone();
+pub(super) async fn run(lead: &Lead, shutdown: CancellationToken) {
+    let mut view = lead.node.view.clone();
     let work = async {
         while let Ok(term) = view.wait_for(|view| view.leading).await.map(|view| view.term) {
-            for session in lead.catalogue.mounts().all() {
+            for session in lead.node.catalogue.mounts().all() {
                 lead.renewals.with(term, session.id, Mount::hear);
             }
             tokio::select! {
                 biased;
                 is_closed = async { view.wait_for(|view| !view.leading || view.term != term).await.is_err() } => if is_closed { return },
-                () = sweep(&lead, term) => {}
+                () = sweep(lead, term) => {}
             }
         }
     };
@@ -55,8 +55,8 @@ pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
 async fn sweep(lead: &Lead, term: u64) {
     loop {
         tokio::time::sleep(SWEEP_INTERVAL).await;
-        lead.renewals.retain(|id| lead.catalogue.mounts().get(id).is_some());
-        let sessions = lead.catalogue.mounts();
+        lead.renewals.retain(|id| lead.node.catalogue.mounts().get(id).is_some());
+        let sessions = lead.node.catalogue.mounts();
         for session in sessions.all() {
             let of_key = sessions.all().filter(|other| other.by == session.by && other.by != MEMBER).count();
             let is_crowded = sessions.all().len().max(of_key * KEY_SHARE_DIVISOR as usize) > MAX_SESSIONS / 2;
@@ -77,7 +77,7 @@ pub(super) async fn make_way(lead: &Lead, task: &task::Kind, term: u64) {
     };
     let own = operation.as_ref().map_or(0, |operation| operation.mount);
     for name in names.into_iter().flatten() {
-        if let Some(obstacle) = lead.catalogue.mounts().excluding(own, name) {
+        if let Some(obstacle) = lead.node.catalogue.mounts().excluding(own, name) {
             Box::pin(contend(lead, vec![obstacle], term)).await;
         }
     }
@@ -94,9 +94,9 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeMount, term: u64) -> Ans
                 return answer;
             }
             // Mounts ask again and again while they wait, which must not fill the log.
-            let catalogue = lead.catalogue.clone();
+            let catalogue = lead.node.catalogue.clone();
             let obstacles =
-                match lead.config.world.blocking.run(move || catalogue.lease_obstacles(own, &lease)).await {
+                match lead.node.world.blocking.run(move || catalogue.lease_obstacles(own, &lease)).await {
                     Ok(obstacles) => obstacles,
                     Err(error) => return unavailable(error),
                 };
@@ -106,7 +106,7 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeMount, term: u64) -> Ans
         }
         Some(mount_change::Kind::MoveFolder(moved)) => {
             let obstacles =
-                [moved.from, moved.to].map(|folder| lead.catalogue.mounts().overlapping(own, &folder));
+                [moved.from, moved.to].map(|folder| lead.node.catalogue.mounts().overlapping(own, &folder));
             contend(lead, obstacles.into_iter().flatten().collect(), term).await;
         }
         _ => {}
@@ -122,7 +122,7 @@ pub(super) async fn renew(lead: &Lead, renewal: v1::RenewMount, by: u64, term: u
     {
         return answer;
     }
-    match lead.raft.barrier(RPC).await {
+    match lead.node.raft.barrier(RPC).await {
         Err(error) => unavailable(error),
         Ok(at) if at.term != term => unavailable("this node no longer leads"),
         Ok(_) if exists(lead, session, by) => {
@@ -132,7 +132,9 @@ pub(super) async fn renew(lead: &Lead, renewal: v1::RenewMount, by: u64, term: u
             });
             Answer::Done(outcome::Kind::MountRenewed(renewed.unwrap_or_default()))
         }
-        Ok(_) if lead.catalogue.access().is_none() => unavailable("this node is about to get the catalogue"),
+        Ok(_) if lead.node.catalogue.access().is_none() => {
+            unavailable("this node is about to get the catalogue")
+        }
         Ok(_) => refused(MountRefusal::Ended.into()),
     }
 }
@@ -141,16 +143,16 @@ pub(super) async fn list(lead: &Lead, by: u64, term: u64) -> Answer {
     if let Some(answer) = lacks(lead, level::MOUNTS, "a mount").await {
         return answer;
     }
-    if let Err(error) = lead.raft.barrier(RPC).await {
+    if let Err(error) = lead.node.raft.barrier(RPC).await {
         return unavailable(error);
     }
-    let catalogue = lead.catalogue.clone();
-    let leases = lead.config.world.blocking.run(move || catalogue.file_leases()).await;
-    let (Ok(leases), Some(access)) = (leases, lead.catalogue.access()) else {
+    let catalogue = lead.node.catalogue.clone();
+    let leases = lead.node.world.blocking.run(move || catalogue.file_leases()).await;
+    let (Ok(leases), Some(access)) = (leases, lead.node.catalogue.access()) else {
         return unavailable("this node cannot read its catalogue");
     };
     let (clients, mut mounts) = (&access.clients, BTreeMap::new());
-    for session in lead.catalogue.mounts().all() {
+    for session in lead.node.catalogue.mounts().all() {
         if session.by == by
             || clients.sees_history(by) && clients.check(by, Rights::READ, &session.folder).is_ok()
         {
@@ -176,7 +178,7 @@ pub(super) async fn list(lead: &Lead, by: u64, term: u64) -> Answer {
 }
 
 fn exists(lead: &Lead, session: u64, by: u64) -> bool {
-    lead.catalogue.mounts().get(session).is_some_and(|session| session.by == by)
+    lead.node.catalogue.mounts().get(session).is_some_and(|session| session.by == by)
 }
 
 /// Notes a sign of life, unless it comes too late.
@@ -197,7 +199,7 @@ async fn contend(lead: &Lead, obstacles: Vec<v1::MountRefused>, term: u64) -> Op
         let v1::HeldLease { lease, session, .. } = obstacle.held.clone().unwrap_or_default();
         lead.renewals.with(term, session, |mount| mount.want(lease.unwrap_or_default()));
         end_after(lead, session, silence, term).await;
-        if lead.catalogue.mounts().get(session).is_some() {
+        if lead.node.catalogue.mounts().get(session).is_some() {
             remaining = Some(obstacle);
         }
     }
@@ -206,13 +208,13 @@ async fn contend(lead: &Lead, obstacles: Vec<v1::MountRefused>, term: u64) -> Op
 
 /// Ends a session if it has been silent for this long.
 async fn end_after(lead: &Lead, id: u64, silence: Duration, term: u64) {
-    let sessions = lead.catalogue.mounts();
+    let sessions = lead.node.catalogue.mounts();
     if let Some(session) = sessions.get(id)
         && lead.leading_term() == Some(term)
         && lead.renewals.with(term, id, |mount| mount.condemn_after(silence)) == Some(true)
     {
         let kind = Some(command::Kind::Mount(v1::MountChange { kind: Some(mount_change::Kind::End(id)) }));
-        match lead.proposer.propose(v1::Command { operation: None, kind }, term).await {
+        match lead.node.proposer.propose(v1::Command { operation: None, kind }, term).await {
             Ok(_) => {
                 tracing::info!(machine = session.machine, folder = session.folder, "ended a silent mount")
             }

@@ -77,15 +77,16 @@ async fn find_conflict(
     by: u64,
     term: u64,
 ) -> Result<Option<v1::ByteLock>, Answer> {
-    lead.raft.barrier(RPC).await.map_err(unavailable)?;
-    let access = lead.catalogue.access().ok_or_else(|| unavailable("this node cannot read its catalogue"))?;
+    lead.node.raft.barrier(RPC).await.map_err(unavailable)?;
+    let access =
+        lead.node.catalogue.access().ok_or_else(|| unavailable("this node cannot read its catalogue"))?;
     let file = question.file.clone().unwrap_or_default();
     // The locks of a key that may not write hold only on its own machine.
     if file.is_folder() || access.clients.check(by, Rights::WRITE, &file.name).is_err() {
         return Ok(None);
     }
-    let (catalogue, own) = (lead.catalogue.clone(), question.session);
-    let obstacles = lead.config.world.blocking.run(move || catalogue.lease_obstacles(own, &file)).await;
+    let (catalogue, own) = (lead.node.catalogue.clone(), question.session);
+    let obstacles = lead.node.world.blocking.run(move || catalogue.lease_obstacles(own, &file)).await;
     let Some(held) = obstacles.map_err(unavailable)?.pop().and_then(|obstacle| obstacle.held) else {
         return Ok(None);
     };

@@ -17,7 +17,7 @@ const MAX_WANTED: usize = 1024;
 
 /// The renewals of the latest term in which this node has led.
 #[derive(Default)]
-pub struct Renewals(Mutex<Term>);
+pub(in crate::lead) struct Renewals(Mutex<Term>);
 
 #[derive(Default)]
 struct Term {

@@ -83,22 +83,24 @@ struct Basis {
 }
 
 /// Plans whenever this node leads, until shutdown.
-pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
+pub(super) async fn run(lead: &Lead, shutdown: CancellationToken) {
     let work = async {
-        let (mut changes, mut view) = (lead.catalogue.access_changes(), lead.view.clone());
+        let (mut changes, mut view) = (lead.node.catalogue.access_changes(), lead.node.view.clone());
         loop {
-            while lead.catalogue.setting(Setting::Copies) == 0 && !lead.catalogue.placement().is_selective() {
-                lead.spread.publish(None);
+            while lead.node.catalogue.setting(Setting::Copies) == 0
+                && !lead.node.catalogue.placement().is_selective()
+            {
+                lead.node.spread.publish(None);
                 tokio::select! {
                     biased;
-                    () = lead.spread.plan_due.notified() => break,
+                    () = lead.node.spread.plan_due.notified() => break,
                     _ = changes.changed() => {}
                 }
             }
             // An error means that Raft has ended.
             let Ok(term) = view.wait_for(|view| view.leading).await.map(|view| view.term) else { return };
-            if lead.catalogue.level() >= level::PLACEMENT {
-                Box::pin(update(&lead, term)).await;
+            if lead.node.catalogue.level() >= level::PLACEMENT {
+                Box::pin(update(lead, term)).await;
             }
             sleep(CHECK_INTERVAL).await;
         }
@@ -117,12 +119,12 @@ impl Planner {
     async fn basis(&mut self, lead: &Lead, term: u64) -> Result<Basis, Unplaced> {
         if self.term != term {
             // A new leader has to listen for itself, and to know what its predecessor has placed.
-            lead.spread.publish(None);
-            lead.raft.barrier(RPC).await?;
+            lead.node.spread.publish(None);
+            lead.node.raft.barrier(RPC).await?;
             *self = Planner { term, ..Planner::default() };
         }
-        let (census, present) = (lead.spread.take_census(None).await?, lead.catalogue.placement());
-        let rebuild_after = Duration::from_millis(lead.catalogue.setting(Setting::RebuildAfter));
+        let (census, present) = (lead.node.spread.take_census(None).await?, lead.node.catalogue.placement());
+        let rebuild_after = Duration::from_millis(lead.node.catalogue.setting(Setting::RebuildAfter));
         let nodes = self.roster.next(&roster::renamed(&present, &census), &census, rebuild_after);
         Ok(Basis { census, present, nodes })
     }
@@ -130,7 +132,7 @@ impl Planner {
     async fn update(&mut self, lead: &Lead, term: u64) -> Result<(), Unplaced> {
         let basis = self.basis(lead, term).await?;
         let placed = place(lead, &basis, term).await;
-        lead.spread.publish(self.summaries.next(lead, &basis.census).await);
+        lead.node.spread.publish(self.summaries.next(lead, &basis.census).await);
         if placed? == basis.present.index && basis.present.is_gathering {
             end_gathering(lead, &basis, term).await?;
         }
@@ -140,7 +142,7 @@ impl Planner {
 
 /// Makes the placement list the nodes of `basis` and follow the setting. Returns its index.
 async fn place(lead: &Lead, Basis { census, present, nodes }: &Basis, term: u64) -> Result<u64, Unplaced> {
-    let wished = lead.catalogue.setting(Setting::Copies) as u32;
+    let wished = lead.node.catalogue.setting(Setting::Copies) as u32;
     let is_gathering = wished == 0 && present.is_spread();
     let copies = if is_gathering { present.copies } else { wished };
     let is_needed =
@@ -149,9 +151,9 @@ async fn place(lead: &Lead, Basis { census, present, nodes }: &Basis, term: u64)
         return Ok(present.index);
     }
     let (former, nodes) = (roster::renamed(present, census), nodes.clone());
-    let planned = lead.config.world.blocking.run(move || plan::plan(&former, copies, nodes)).await;
+    let planned = lead.node.world.blocking.run(move || plan::plan(&former, copies, nodes)).await;
     // What a node needs in order to vote must not change while the voters do.
-    let _open = lead.proposer.unpaused().await;
+    let _open = lead.node.proposer.unpaused().await;
     propose(lead, Placement { is_gathering, ..planned }, term).await
 }
 
@@ -162,7 +164,7 @@ async fn end_gathering(
     term: u64,
 ) -> Result<(), Unplaced> {
     let is_majority = |counts: &dyn Fn(u64) -> bool| {
-        let view = lead.view.borrow();
+        let view = lead.node.view.borrow();
         let holders =
             view.voters.iter().filter(|id| present.duty_of(**id) == Some(Duty::Data) && counts(**id));
         view.membership_at.is_some() && holders.count() * 2 > view.voters.len()
@@ -173,11 +175,11 @@ async fn end_gathering(
     if !is_majority(&|id| census.settled_share(id, present).is_some() && is_near(&census.reports[&id])) {
         return Ok(());
     }
-    let _paused = lead.proposer.pause().await;
+    let _paused = lead.node.proposer.pause().await;
     // A commit whose outcome is unknown lies before this entry.
     let behind = membership::mark(lead, term).await?;
     for _ in 0..GATHER_ATTEMPTS {
-        let census = lead.spread.take_census(Some(behind)).await?;
+        let census = lead.node.spread.take_census(Some(behind)).await?;
         if is_majority(&|id| census.is_complete(id, present)) {
             let mut nodes = present.nodes.clone();
             nodes.retain(|node| matches!(node.duty(), Duty::Data | Duty::Arbiter));
@@ -193,8 +195,8 @@ async fn end_gathering(
 async fn propose(lead: &Lead, placement: Placement, term: u64) -> Result<u64, Unplaced> {
     tracing::info!(copies = placement.copies, shards = ?placement.shard_counts(), "changing the placement");
     let command = v1::Command { operation: None, kind: Some(command::Kind::SetPlacement(placement)) };
-    match lead.proposer.propose(command, term).await? {
-        Applied::Configured => Ok(lead.catalogue.placement().index),
+    match lead.node.proposer.propose(command, term).await? {
+        Applied::Configured => Ok(lead.node.catalogue.placement().index),
         _ => Err(Unplaced::Changing),
     }
 }

@@ -17,7 +17,7 @@ const REMOVAL_ATTEMPTS: usize = 3;
 /// Checks that the cluster can hold so many copies. 0 stands for all.
 pub(in crate::lead) async fn check_copies(lead: &Lead, copies: u32, term: u64) -> Result<(), Unplaced> {
     let basis = lead.planner.lock().await.basis(lead, term).await?;
-    if lead.catalogue.setting(Setting::Copies) == u64::from(copies) {
+    if lead.node.catalogue.setting(Setting::Copies) == u64::from(copies) {
         return Ok(());
     }
     if copies > 0 {
@@ -26,7 +26,7 @@ pub(in crate::lead) async fn check_copies(lead: &Lead, copies: u32, term: u64) -
     let used_bytes = basis.census.used_bytes.ok_or(Unplaced::Changing)?;
     let obstacle = |node: &PlacedNode| {
         let (name, space, used) =
-            (lead.spread.name_of(node.id), size::bytes(node.space_bytes), size::bytes(used_bytes));
+            (lead.node.spread.name_of(node.id), size::bytes(node.space_bytes), size::bytes(used_bytes));
         match node.duty() {
             Duty::Draining => Some(format!(
                 "{name} is being drained: remove it, or `gossamer node drain {} --cancel`",
@@ -67,7 +67,7 @@ pub(in crate::lead) async fn drain(lead: &Lead, task: v1::DrainNode, term: u64) 
 async fn set_draining(lead: &Lead, task: v1::DrainNode, term: u64) -> Result<u64, Unplaced> {
     let mut planner = lead.planner.lock().await;
     let mut basis = planner.basis(lead, term).await?;
-    let copies = lead.catalogue.setting(Setting::Copies) as u32;
+    let copies = lead.node.catalogue.setting(Setting::Copies) as u32;
     if !basis.census.members.contains(&task.node) {
         return Err(Unplaced::NoNode(task.node));
     }
@@ -77,7 +77,10 @@ async fn set_draining(lead: &Lead, task: v1::DrainNode, term: u64) -> Result<u64
         ));
     }
     let silent = || {
-        Unplaced::Refused(format!("{} does not answer, and has no shards", lead.spread.name_of(task.node)))
+        Unplaced::Refused(format!(
+            "{} does not answer, and has no shards",
+            lead.node.spread.name_of(task.node)
+        ))
     };
     let node = basis.nodes.iter_mut().find(|node| node.id == task.node).ok_or_else(silent)?;
     let is_arbiter = basis.census.share(task.node).is_some_and(|share| share.is_arbiter);
@@ -95,14 +98,14 @@ async fn set_draining(lead: &Lead, task: v1::DrainNode, term: u64) -> Result<u64
 /// Refuses to remove a running node that may have the last copy of a chunk.
 pub(in crate::lead) async fn check_removal(lead: &Lead, node: u64) -> Result<(), Unplaced> {
     for _ in 0..REMOVAL_ATTEMPTS {
-        let placement = lead.catalogue.placement();
+        let placement = lead.node.catalogue.placement();
         if !placement.is_spread() {
             return Ok(());
         }
-        let census = lead.spread.take_settled_census().await?;
+        let census = lead.node.spread.take_settled_census().await?;
         // A node that lags is not in the census, but has its chunks.
         let is_gone = !census.members.contains(&node)
-            || (census.is_silent(node) && lead.peers.reach(node).await.is_err());
+            || (census.is_silent(node) && lead.node.peers.reach(node).await.is_err());
         let is_drained = census.settled_share(node, &placement).is_some_and(|share| share.is_drained);
         if is_gone
             || is_drained
@@ -112,7 +115,7 @@ pub(in crate::lead) async fn check_removal(lead: &Lead, node: u64) -> Result<(),
         }
         sleep(SEAL_PAUSE).await;
     }
-    let name = lead.spread.name_of(node);
+    let name = lead.node.spread.name_of(node);
     Err(Unplaced::Refused(format!(
         "{name} may have the last copy of some files: `gossamer node drain {node}` first"
     )))

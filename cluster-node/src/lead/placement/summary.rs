@@ -24,13 +24,13 @@ pub(super) struct Summaries {
 
 impl Summaries {
     pub(super) async fn next(&mut self, lead: &Lead, census: &Census) -> Option<SpreadReport> {
-        let placement = Some(lead.catalogue.placement()).filter(|placement| placement.is_selective())?;
+        let placement = Some(lead.node.catalogue.placement()).filter(|placement| placement.is_selective())?;
         if self.without.0 != placement.index {
             let of = placement.clone();
             self.without =
-                (placement.index, lead.config.world.blocking.run(move || capacities_without(&of)).await);
+                (placement.index, lead.node.world.blocking.run(move || capacities_without(&of)).await);
         }
-        let voters = lead.view.borrow().voters.clone();
+        let voters = lead.node.view.borrow().voters.clone();
         let quorum = Quorum::new(&placement, &voters);
         let mut live = quorum.candidates();
         live.retain(|node| census.share(*node).is_some_and(|share| share.space_bytes > 0));

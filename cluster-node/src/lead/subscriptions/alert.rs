@@ -21,7 +21,7 @@ pub(super) async fn follow(lead: &Lead, number: u64, target: Option<Target>, tra
         Some(Target::Hook(hook)) => ("hook", receiver_addr(&hook.url)),
         _ => ("mirror", None),
     };
-    let world = &lead.config.world;
+    let world = &lead.node.world;
     loop {
         tokio::time::sleep(CHECK_INTERVAL * 2).await;
         let (_, lag, problem) = tracker.status(lead.subscriptions.routed(), world.clock.unix_ms());

@@ -27,15 +27,15 @@ pub(in crate::lead) async fn change(lead: &Lead, task: v1::ChangeSubscription, t
         return definite(Code::Invalid, "a change needs an operation with a session of 16 bytes");
     };
     // This node must see what the previous leader has changed.
-    if let Err(error) = lead.raft.barrier(RPC).await {
+    if let Err(error) = lead.node.raft.barrier(RPC).await {
         return unavailable(error);
     }
     if let Some(answer) = lacks(lead, level::SUBSCRIPTIONS, "a hook or mirror").await {
         return answer;
     }
     // If a client asks again because the answer was lost, the target must not be checked again: it may be unreachable by now.
-    let (catalogue, asked) = (lead.catalogue.clone(), operation.clone());
-    let before = lead.config.world.blocking.run(move || catalogue.outcome(&asked)).await;
+    let (catalogue, asked) = (lead.node.catalogue.clone(), operation.clone());
+    let before = lead.node.world.blocking.run(move || catalogue.outcome(&asked)).await;
     if let Ok(Some(Applied::Subscribed { number })) = before {
         return subscribed(number);
     }
@@ -50,7 +50,8 @@ pub(in crate::lead) async fn change(lead: &Lead, task: v1::ChangeSubscription, t
     let added = if let Kind::Subscribe(add) = &kind { add.subscription.clone() } else { None };
     let added = added.unwrap_or_default();
     let ended = if let Kind::Unsubscribe(end) = &kind { end.number } else { 0 };
-    match lead.proposer.propose(v1::Command { operation: Some(operation), kind: Some(kind) }, term).await {
+    match lead.node.proposer.propose(v1::Command { operation: Some(operation), kind: Some(kind) }, term).await
+    {
         Ok(Applied::Subscribed { number }) => subscribed(number),
         Ok(Applied::Configured) => {
             lead.subscriptions.end(ended);
@@ -80,8 +81,8 @@ fn is_hook(subscription: &v1::Subscription) -> bool {
 
 /// Says why the catalogue has refused a hook or mirror.
 async fn why_invalid(lead: &Lead, added: &v1::Subscription) -> String {
-    let catalogue = lead.catalogue.clone();
-    let rows = lead.config.world.blocking.run(move || catalogue.subscriptions()).await.unwrap_or_default();
+    let catalogue = lead.node.catalogue.clone();
+    let rows = lead.node.world.blocking.run(move || catalogue.subscriptions()).await.unwrap_or_default();
     let alike = rows.iter().filter(|(other, _)| is_hook(other) == is_hook(added)).count();
     let (what, most) = if is_hook(added) { ("hook", HOOKS) } else { ("mirror", MIRRORS) };
     match (&added.target, name::check_prefix(&added.prefix)) {
@@ -105,14 +106,14 @@ fn subscribed(number: u64) -> Answer {
 async fn checked(lead: &Lead, mut add: v1::Subscribe) -> Result<v1::Subscribe, String> {
     let added = add.subscription.as_mut().ok_or("it says neither what nor where to")?;
     match added.target.as_mut().ok_or("it does not say where to")? {
-        Target::Hook(hook) => hook::check(lead, &hook.url).await?,
-        Target::Mirror(mirror) if mirror.cluster == lead.cluster_name => {
+        Target::Hook(hook) => hook::check(&lead.node, &hook.url).await?,
+        Target::Mirror(mirror) if mirror.cluster == lead.node.member.cluster_name => {
             return Err(
                 "a mirror is in another cluster; within this one, `gossamer cp` copies files".to_owned()
             );
         }
         Target::Mirror(mirror) => {
-            mirror.epoch = lead.epoch;
+            mirror.epoch = lead.node.member.epoch;
             mirror.cluster_id = lead.neighbours.id(&mirror.cluster)?;
             lead.neighbours.guest(&mirror.cluster)?;
             check_circle(&lead.neighbours, &added.prefix, mirror).await?;
@@ -123,20 +124,20 @@ async fn checked(lead: &Lead, mut add: v1::Subscribe) -> Result<v1::Subscribe, S
 
 /// Lists the hooks and mirrors that a requester may see.
 pub(in crate::lead) async fn list(lead: &Lead, by: u64) -> Answer {
-    if let Err(error) = lead.raft.barrier(RPC).await {
+    if let Err(error) = lead.node.raft.barrier(RPC).await {
         return unavailable(error);
     }
-    let Some(access) = lead.catalogue.access() else { return unavailable("no catalogue here yet") };
-    let catalogue = lead.catalogue.clone();
-    let rows = match lead.config.world.blocking.run(move || catalogue.subscriptions()).await {
+    let Some(access) = lead.node.catalogue.access() else { return unavailable("no catalogue here yet") };
+    let catalogue = lead.node.catalogue.clone();
+    let rows = match lead.node.world.blocking.run(move || catalogue.subscriptions()).await {
         Ok(rows) => rows,
         Err(error) => return unavailable(error),
     };
     // Users who see that nothing is waiting may switch to the copy. So the progress must take every change into account that was
     // acknowledged before this request.
-    let applied = lead.catalogue.applied().at.map_or(0, |at| at.index);
+    let applied = lead.node.catalogue.applied().at.map_or(0, |at| at.index);
     let is_covered = rows.is_empty() || lead.subscriptions.covers(applied).await;
-    let (table, now_ms) = (&lead.subscriptions, lead.config.world.clock.unix_ms());
+    let (table, now_ms) = (&lead.subscriptions, lead.node.world.clock.unix_ms());
     let trackers = table.trackers();
     let state = |(subscription, progress): (v1::Subscription, v1::Progress)| {
         let subscription = visible(&access.clients, by, subscription)?;
@@ -194,7 +195,7 @@ mod tests {
     use tokio::time::sleep;
 
     use super::*;
-    use crate::lead::ProgressTable;
+    use crate::lead::subscriptions::ProgressTable;
     use crate::storage::catalogue::client_keys::ClientKey;
 
     /// Progress is not shown before it includes the latest changes, unless that takes too long.

@@ -18,18 +18,13 @@ pub(super) struct Mirror {
 impl Mirror {
     pub(super) fn new(lead: &Lead, prefix: String, to: v1::Mirror) -> Self {
         // A recovered cluster may lack files that only the mirror still has.
-        let barred = (to.epoch != lead.epoch).then(|| {
+        let barred = (to.epoch != lead.node.member.epoch).then(|| {
             format!(
                 "this cluster was recovered, and may lack files that {} has: copy them back, end the mirror, and add it again",
                 to.cluster
             )
         });
-        let files = neighbours::Files {
-            raft: lead.raft.clone(),
-            chunks: lead.chunks.clone(),
-            holders: lead.holders.clone(),
-        };
-        Mirror { inner: neighbours::Mirror::new(lead.neighbours.clone(), files, prefix, to), barred }
+        Mirror { inner: neighbours::Mirror::new(lead.neighbours.clone(), prefix, to), barred }
     }
 
     fn check(&self) -> Result<(), String> {

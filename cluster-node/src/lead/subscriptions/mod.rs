@@ -57,7 +57,7 @@ const PARALLEL_REMOTE_READS: usize = 4;
 
 /// The progress of all subscriptions. Clients can ask for it.
 #[derive(Default)]
-pub struct ProgressTable {
+pub(super) struct ProgressTable {
     trackers: Mutex<BTreeMap<u64, Arc<Tracker>>>,
     /// The last log entry whose changes were compared with all prefixes.
     routed: AtomicU64,
@@ -92,15 +92,15 @@ impl ProgressTable {
 }
 
 /// Works until shutdown. Does nothing while the node does not lead.
-pub(super) async fn run(lead: Lead, shutdown: CancellationToken) {
-    shutdown.run_until_cancelled(lead_on(&lead)).await;
+pub(super) async fn run(lead: &Arc<Lead>, shutdown: CancellationToken) {
+    shutdown.run_until_cancelled(lead_on(lead)).await;
 }
 
-async fn lead_on(lead: &Lead) {
+async fn lead_on(lead: &Arc<Lead>) {
     loop {
         lead.pause(CHECK_INTERVAL).await;
         let Some(term) = lead.leading_term() else { continue };
-        let mut view = lead.view.clone();
+        let mut view = lead.node.view.clone();
         let replaced = async {
             // An error means that Raft has ended, and this task soon will.
             let _ = view.wait_for(|view| view.term != term).await;
@@ -115,13 +115,13 @@ async fn lead_on(lead: &Lead) {
 }
 
 /// Never returns.
-async fn pass_on(lead: &Lead, term: u64) {
+async fn pass_on(lead: &Arc<Lead>, term: u64) {
     // This node must have applied the progress that earlier leaders have saved.
-    while lead.raft.barrier(RPC).await.is_err() {
+    while lead.node.raft.barrier(RPC).await.is_err() {
         sleep(CHECK_INTERVAL).await;
     }
     let mut workers = Workers::new(lead, term);
-    let mut changes = lead.catalogue.access_changes();
+    let mut changes = lead.node.catalogue.access_changes();
     loop {
         changes.mark_unchanged();
         workers.follow_rows().await;
@@ -134,7 +134,7 @@ async fn pass_on(lead: &Lead, term: u64) {
             continue;
         }
         let routed = lead.subscriptions.routed();
-        let mut latest = lead.changes.latest();
+        let mut latest = lead.node.changes.latest();
         let news = async {
             let _ = latest.wait_for(|latest| *latest > routed).await;
             // Lets changes gather, so that they are read together.
@@ -147,7 +147,7 @@ async fn pass_on(lead: &Lead, term: u64) {
 
 /// The work of a leader on all hooks and mirrors.
 struct Workers<'a> {
-    lead: &'a Lead,
+    lead: &'a Arc<Lead>,
     term: u64,
     /// How many changes the catalogue had noted when its rows were last read.
     noted: Option<u64>,
@@ -160,14 +160,14 @@ struct Workers<'a> {
 }
 
 impl<'a> Workers<'a> {
-    fn new(lead: &'a Lead, term: u64) -> Self {
+    fn new(lead: &'a Arc<Lead>, term: u64) -> Self {
         Workers {
             lead,
             term,
             noted: None,
             works: BTreeMap::new(),
             saved_at: Instant::now(),
-            poster: Arc::new(Poster::new(lead)),
+            poster: Arc::new(Poster::new(&lead.node)),
             slots: Arc::new(PostSlots::new(PARALLEL_POSTS)),
             remote_reads: Arc::new(Semaphore::new(PARALLEL_REMOTE_READS)),
         }
@@ -175,12 +175,12 @@ impl<'a> Workers<'a> {
 
     /// Begins the work on subscriptions that were added, and ends the work on those that are gone.
     async fn follow_rows(&mut self) {
-        let noted = self.lead.catalogue.noted();
+        let noted = self.lead.node.catalogue.noted();
         if self.noted == Some(noted) {
             return;
         }
-        let catalogue = self.lead.catalogue.clone();
-        let rows = match self.lead.config.world.blocking.run(move || catalogue.subscriptions()).await {
+        let catalogue = self.lead.node.catalogue.clone();
+        let rows = match self.lead.node.world.blocking.run(move || catalogue.subscriptions()).await {
             Ok(rows) => rows,
             Err(error) => {
                 tracing::warn!(%error, "hooks and mirrors cannot be read from the catalogue");
@@ -191,7 +191,7 @@ impl<'a> Workers<'a> {
         self.works.retain(|number, _| rows.iter().any(|(_, progress)| progress.number == *number));
         self.lead.subscriptions.trackers().retain(|number, _| self.works.contains_key(number));
         if self.works.is_empty() {
-            let feed = &self.lead.changes;
+            let feed = &self.lead.node.changes;
             let known = rows.iter().map(|(_, progress)| progress.index).filter(|index| feed.reaches(*index));
             let begin = known.min().unwrap_or_else(|| *feed.latest().borrow());
             self.lead.subscriptions.routed.store(begin, Ordering::Relaxed);
@@ -205,7 +205,7 @@ impl<'a> Workers<'a> {
 
     fn begin(&mut self, subscription: v1::Subscription, progress: v1::Progress) {
         let (lead, number, prefix) = (self.lead, progress.number, subscription.prefix.clone());
-        let now_ms = lead.config.world.clock.unix_ms();
+        let now_ms = lead.node.world.clock.unix_ms();
         let progress_tracker = Arc::new(Tracker::new(progress, lead.subscriptions.routed(), now_ms));
         let (target, slots): (Box<dyn work::Destination>, _) = match subscription.target.clone() {
             Some(Target::Hook(hook)) => {
@@ -216,9 +216,9 @@ impl<'a> Workers<'a> {
             // This kind of subscription is from a later version.
             None => return,
         };
-        let (lead, term, remote_reads) = (lead.clone(), self.term, self.remote_reads.clone());
+        let (node, term, remote_reads) = (lead.node.clone(), self.term, self.remote_reads.clone());
         let (alerting, to, tracker) = (lead.clone(), subscription.target.clone(), progress_tracker.clone());
-        let source = Box::new(Source { lead, term, subscription, began: Instant::now(), remote_reads });
+        let source = Box::new(Source { node, term, subscription, began: Instant::now(), remote_reads });
         let work = work::run(Work { progress_tracker: progress_tracker.clone(), source, target, slots });
         let work = tokio::spawn(async move {
             tokio::select! {
@@ -234,14 +234,14 @@ impl<'a> Workers<'a> {
     /// Reads the new changes in the feed, and wakes the subscriptions with a matching prefix.
     async fn route(&self) {
         let table = &self.lead.subscriptions;
-        let now_ms = self.lead.config.world.clock.unix_ms();
+        let now_ms = self.lead.node.world.clock.unix_ms();
         loop {
-            let (feed, after) = (self.lead.changes.clone(), table.routed());
+            let (feed, after) = (self.lead.node.changes.clone(), table.routed());
             let latest = *feed.latest().borrow();
             if after >= latest {
                 return;
             }
-            let piece = self.lead.config.world.blocking.run(move || feed.read(after)).await;
+            let piece = self.lead.node.world.blocking.run(move || feed.read(after)).await;
             // If the feed has started over, it may have lost changes for any subscription, so all of them are woken.
             let last = piece.as_ref().map_or(latest, |piece| piece.last);
             let names: Option<Vec<&str>> = piece.as_ref().map(|piece| piece.names().collect());
@@ -275,7 +275,7 @@ impl<'a> Workers<'a> {
             let progress = part.iter().map(|(_, progress)| progress.clone()).collect();
             let kind = command::Kind::NoteProgress(v1::NoteProgress { progress });
             let command = v1::Command { operation: None, kind: Some(kind) };
-            match self.lead.proposer.propose(command, self.term).await {
+            match self.lead.node.proposer.propose(command, self.term).await {
                 Ok(Applied::Configured) => {
                     part.iter().for_each(|(progress_tracker, progress)| {
                         progress_tracker.set_saved(progress.clone())

@@ -13,7 +13,7 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use super::work;
-use crate::lead::Lead;
+use crate::context::NodeContext;
 use crate::rights;
 
 /// How long a leader waits for silent machines before changes count as gone. A restart of a machine is the most common reason for a new
@@ -22,7 +22,7 @@ const RESTART_GRACE_PERIOD: Duration = Duration::from_secs(300);
 
 /// The changes for one hook or mirror.
 pub(super) struct Source {
-    pub(super) lead: Lead,
+    pub(super) node: Arc<NodeContext>,
     /// The term in which this node leads.
     pub(super) term: u64,
     pub(super) subscription: v1::Subscription,
@@ -35,10 +35,10 @@ pub(super) struct Source {
 impl work::Source for Source {
     fn ready(&self) -> BoxFuture<'_, Result<(), String>> {
         Box::pin(async {
-            let mut view = self.lead.view.clone();
+            let mut view = self.node.view.clone();
             // An error means that Raft has ended, and this task soon will.
             let _ = view.wait_for(|view| view.leading && view.term == self.term).await;
-            let access = self.lead.catalogue.access().ok_or("the catalogue is being replaced")?;
+            let access = self.node.catalogue.access().ok_or("the catalogue is being replaced")?;
             let by = self.subscription.by;
             let checked = access.clients.check_subscription(by, &self.subscription);
             checked.map_err(|missing| rights::text(&access.clients, by, &missing))
@@ -46,16 +46,16 @@ impl work::Source for Source {
     }
 
     fn revoked(&self) -> BoxFuture<'_, String> {
-        Box::pin(rights::revoked(&self.lead.catalogue, self.subscription.by, move |clients| {
+        Box::pin(rights::revoked(&self.node.catalogue, self.subscription.by, move |clients| {
             clients.check_subscription(self.subscription.by, &self.subscription)
         }))
     }
 
     fn after(&self, index: u64) -> BoxFuture<'_, Result<Option<Reports>, String>> {
         Box::pin(async move {
-            let (feed, prefix) = (self.lead.changes.clone(), self.subscription.prefix.clone());
+            let (feed, prefix) = (self.node.changes.clone(), self.subscription.prefix.clone());
             let read = move || feed.read(index).map(|piece| piece.of(&prefix));
-            let changed = match self.lead.config.world.blocking.run(read).await {
+            let changed = match self.node.world.blocking.run(read).await {
                 Some(piece) => {
                     let changes = v1::Changes::decode(piece.changes).map_err(|error| error.to_string())?;
                     let reports =
@@ -67,14 +67,14 @@ impl work::Source for Source {
             if let Some(changed) = &changed {
                 // A feed has changes a moment before they are applied. The target may look up the changed files, and must not find older
                 // ones.
-                self.lead.raft.applied(changed.next - 1).await.map_err(|error| error.to_string())?;
+                self.node.raft.applied(changed.next - 1).await.map_err(|error| error.to_string())?;
             }
             Ok(changed)
         })
     }
 
     fn applied(&self) -> u64 {
-        self.lead.catalogue.applied().at.map_or(0, |at| at.index)
+        self.node.catalogue.applied().at.map_or(0, |at| at.index)
     }
 }
 
@@ -89,9 +89,9 @@ impl Source {
     /// Asks the cluster for the next changes, as any client does. This node may lack them because it has joined late, or was rebuilt.
     async fn read_remotely(&self, index: u64) -> Result<Option<Reports>, String> {
         let _slot = self.remote_reads.acquire().await.map_err(|error| error.to_string())?;
-        let config = &self.lead.config;
+        let config = &self.node.config;
         let like = gossamer_client::Config::new(config.world.clone(), config.queues.borrow().clone());
-        let cluster = self.lead.cluster_id.clone();
+        let cluster = self.node.member.cluster_id.clone();
         let client = Client::new(gossamer_client::Config { trust: config.trust.clone(), cluster, ..like });
         let client = client.map_err(|error| error.to_string())?;
         let watch = Watch::new(&client, &self.subscription.prefix, Some(index + 1));
@@ -100,7 +100,7 @@ impl Source {
             Ok(changed) => Ok(Some(changed)),
             // Waiting is worthwhile: if the changes count as gone, a mirror never carries out the deletions among them.
             Err(WatchError::Compacted { .. })
-                if self.began.elapsed() < RESTART_GRACE_PERIOD && !self.lead.raft.silent(RPC).is_empty() =>
+                if self.began.elapsed() < RESTART_GRACE_PERIOD && !self.node.raft.silent(RPC).is_empty() =>
             {
                 Err("only machines that do not answer may still know the next changes".to_owned())
             }

@@ -20,10 +20,10 @@ pub(in crate::write) async fn confirm(
     hashes: Vec<Hash>,
 ) -> Result<SealAnswer, Failure> {
     let terms = Terms { placed_under: request.placed_under, applied: request.applied };
-    let copies = context.config.spread.copies.clone();
+    let copies = context.node.spread.copies.clone();
     let declined = |why: Declined| Failure::new(Code::Unavailable, why.to_string());
     // A node that is still behind after this declines.
-    let _ = timeout(RPC / 2, context.config.raft.applied(terms.applied)).await;
+    let _ = timeout(RPC / 2, context.node.raft.applied(terms.applied)).await;
     if request.is_for_drop {
         let missing = context.blocking(move || copies.permit_drop(terms, &hashes)).await.map_err(declined)?;
         return Ok(SealAnswer { sealed: true, missing: Hash::join(&missing), ..SealAnswer::default() });
@@ -41,7 +41,7 @@ pub(in crate::write) async fn confirm(
 
 /// Fetches missing chunks until all are durable, or none arrives any more.
 async fn gather(context: &WriteContext, content: &Content, leader: u64) -> Result<SealAnswer, Failure> {
-    let (chunks, blocking) = (&context.config.chunks, context.config.world.blocking);
+    let (chunks, blocking) = (&context.node.chunks, context.node.world.blocking);
     let failed = |error: ChunkError| chunks_failed(&error);
     loop {
         let stock = content.secure(context).await.map_err(pin_failed)?;
@@ -69,10 +69,10 @@ async fn gather(context: &WriteContext, content: &Content, leader: u64) -> Resul
 
 /// Returns whether any chunk has arrived. The leader has those that were just uploaded.
 async fn fetch(context: &WriteContext, leader: u64, missing: &[Hash]) -> Result<bool, ChunkError> {
-    if leader != context.config.raft.id() && !context.fetcher.fetch(leader, missing).await?.is_empty() {
+    if leader != context.node.raft.id() && !context.fetcher.fetch(leader, missing).await?.is_empty() {
         return Ok(true);
     }
-    Ok(!context.fetcher.fetch_anywhere(&context.config.holders, missing).await?.is_empty())
+    Ok(!context.fetcher.fetch_anywhere(missing).await?.is_empty())
 }
 
 pub(super) fn no_room(refusal: BulkRefusal) -> Failure {

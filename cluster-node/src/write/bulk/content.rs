@@ -49,7 +49,7 @@ impl Content {
     /// Protects the chunks that are held from the next two Collects, and makes them durable.
     pub(super) async fn secure(&self, context: &WriteContext) -> Result<Stock, PinError> {
         let (content, catalogue, chunks) =
-            (self.clone(), context.config.catalogue.clone(), context.config.chunks.clone());
+            (self.clone(), context.node.catalogue.clone(), context.node.chunks.clone());
         let secure = move || {
             let disks = chunks.disk_mark();
             let stock = content.pin(&chunks, catalogue.collect_number())?;
@@ -61,10 +61,10 @@ impl Content {
 
     /// Protects them again after each Collect, for as long as a seal takes.
     pub(super) async fn keep(&self, context: &WriteContext) -> Result<Infallible, PinError> {
-        let mut number = context.config.catalogue.collect_number();
+        let mut number = context.node.catalogue.collect_number();
         loop {
             sleep(SEAL_PAUSE).await;
-            if context.config.catalogue.collect_number() > number {
+            if context.node.catalogue.collect_number() > number {
                 number = self.secure(context).await?.collect_number;
             }
         }

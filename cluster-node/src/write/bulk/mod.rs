@@ -28,6 +28,7 @@ use self::tally::{Fitness, Tally};
 use super::answer::{self, FREEING_RETRY_MS, Stop};
 use super::commit::{Sealed, pin_failed, seal_on_voters};
 use super::seal::Seal;
+use crate::context::NodeContext;
 use crate::spread::Upload;
 
 /// A node that misses heartbeats for this long gets a substitute.
@@ -71,7 +72,7 @@ struct BulkSeal<'a> {
 
 impl BulkSeal<'_> {
     async fn run(&self, number: u64) -> Result<Sealed, Stop> {
-        let config = &self.seal.context.config;
+        let spread = &self.seal.context.node.spread;
         let stock = self.content.secure(self.seal.context).await.map_err(pin_failed)?;
         if !stock.missing_lists.is_empty() {
             return Ok(Sealed::Overtaken);
@@ -82,9 +83,9 @@ impl BulkSeal<'_> {
         if let Some(gone) = self.nowhere(stock.missing.iter().copied().collect()).await? {
             return Ok(Sealed::Lacking(gone));
         }
-        config.spread.admit(self.size.min(stock.unnamed_bytes(|_| true))).await.map_err(answer::failed)?;
+        spread.admit(self.size.min(stock.unnamed_bytes(|_| true))).await.map_err(answer::failed)?;
 
-        let census = config.spread.census();
+        let census = spread.census();
         let fitness = |node| Fitness {
             is_for_data: !self.placement.is_arbiter(node),
             room_bytes: census.share(node).map_or(0, |share| share.room_bytes),
@@ -98,7 +99,7 @@ impl BulkSeal<'_> {
     async fn nowhere(&self, hashes: Vec<Hash>) -> Result<Option<Vec<Hash>>, Stop> {
         for some in hashes.chunks(HAVE_HASHES).map(<[Hash]>::to_vec) {
             let mut gone = self.seal.context.chunks(move |chunks| chunks.pin(&some)).await?;
-            let elsewhere = self.seal.context.config.holders.pin(&gone).await;
+            let elsewhere = self.seal.context.node.holders.pin(&gone).await;
             gone.retain(|hash| !elsewhere.contains(hash));
             if !gone.is_empty() {
                 return Ok(Some(gone));
@@ -109,7 +110,7 @@ impl BulkSeal<'_> {
 
     /// Counts the shards that this node holds, as far as it has room to keep them. Its own come first.
     fn count_leader(&self, stock: &Stock, tally: &mut Tally<'_>) -> Result<(), Failure> {
-        let (leader, chunks) = (self.seal.view.id, &self.seal.context.config.chunks);
+        let (leader, chunks) = (self.seal.view.id, &self.seal.context.node.chunks);
         let incomplete: BTreeSet<Shard> = stock.missing.iter().map(Shard::of).collect();
         let held = stock.counts.keys().filter(|shard| !incomplete.contains(shard));
         let (own, others): (Vec<Shard>, Vec<Shard>) =
@@ -139,7 +140,7 @@ impl BulkSeal<'_> {
         let (mut asks, mut hopeful_at) = (FuturesUnordered::new(), Instant::now());
         while !tally.is_complete() {
             context.leads(view.term)?;
-            if context.config.catalogue.placement().index != self.placement.index {
+            if context.node.catalogue.placement().index != self.placement.index {
                 return Ok(Sealed::Overtaken);
             }
             let doubtful = self.doubtful(&failures);
@@ -182,8 +183,8 @@ impl BulkSeal<'_> {
 
     /// The candidates that cannot be counted on.
     fn doubtful(&self, failures: &BTreeMap<u64, Failure>) -> BTreeSet<u64> {
-        let config = &self.seal.context.config;
-        let (census, silent) = (config.spread.census(), config.raft.silent(SUBSTITUTE_AFTER));
+        let NodeContext { spread, raft, .. } = &*self.seal.context.node;
+        let (census, silent) = (spread.census(), raft.silent(SUBSTITUTE_AFTER));
         // Without a selective placement, the census is not renewed.
         let is_silent =
             |node: &u64| silent.contains(node) || (self.placement.is_selective() && census.is_silent(*node));
@@ -216,7 +217,7 @@ impl BulkSeal<'_> {
         };
         let answer = match node == view.id {
             true => Box::pin(confirm(context, &request, self.content.hashes.clone())).await,
-            false => context.config.spread.ask(node, request).await,
+            false => context.node.spread.ask(node, request).await,
         };
         (node, shards, answer)
     }
@@ -246,12 +247,12 @@ impl BulkSeal<'_> {
         };
         let refused_parts = full.into_iter().map(|node| (node, part(node))).collect();
         let upload = Upload { bytes: self.size.min(stock.unnamed_bytes(|_| true)), refused_parts };
-        self.seal.context.config.spread.make_room(upload).await
+        self.seal.context.node.spread.make_room(upload).await
     }
 
     fn refusal(&self, doubtful: &BTreeSet<u64>, failures: &BTreeMap<u64, Failure>) -> Stop {
         let cause = |node: &u64| {
-            let node_name = self.seal.context.config.spread.name_of(*node);
+            let node_name = self.seal.context.node.spread.name_of(*node);
             match failures.get(node).filter(|failure| is_lack_of_room(failure)) {
                 Some(failure) => format!("{node_name} is full ({})", failure.message),
                 None => format!("{node_name} does not confirm"),

@@ -29,7 +29,7 @@ pub(super) use post::Poster;
 use url::Url;
 
 use super::work::Destination;
-use crate::lead::Lead;
+use crate::context::NodeContext;
 
 /// A post that has reached this size gets no further log entry. Many servers refuse more than 100 kB.
 const FULL_POST_BYTES: usize = 64 << 10;
@@ -47,8 +47,8 @@ pub(super) struct Hook {
 }
 
 /// Checks a URL before it becomes a hook.
-pub(super) async fn check(lead: &Lead, url: &str) -> Result<(), String> {
-    reach::allowed(lead, &reach::Members::default(), &Url::of(url)?.addr).await.map(drop)
+pub(super) async fn check(node: &NodeContext, url: &str) -> Result<(), String> {
+    reach::allowed(node, &reach::Members::default(), &Url::of(url)?.addr).await.map(drop)
 }
 
 impl Destination for Hook {
@@ -71,13 +71,13 @@ impl Destination for Hook {
     fn list<'a>(&'a self, at: &'a Progress) -> BoxFuture<'a, Result<Option<String>, String>> {
         Box::pin(async move {
             let after = at.listed.clone().unwrap_or_default();
-            let (catalogue, prefix) = (self.poster.lead.catalogue.clone(), self.prefix.clone());
+            let (catalogue, prefix) = (self.poster.node.catalogue.clone(), self.prefix.clone());
             let mut body = Body::new();
             if after.is_empty() {
                 body.add(&Event::listing())?;
             }
             let read = move || catalogue.list(&prefix, &after, LIST_PAGE_FILES);
-            let read = self.poster.lead.config.world.blocking.run(read).await;
+            let read = self.poster.node.world.blocking.run(read).await;
             let (files, mut more) = read.map_err(|error| error.to_string())?;
             let mut last = None;
             for file in files {
@@ -109,7 +109,7 @@ pub(super) fn receiver_addr(url: &str) -> Option<String> {
 impl Hook {
     async fn post(&self, id: &str, body: Body) -> Result<(), String> {
         let (url, body) = (Url::of(&self.hook.url)?, body.end());
-        let unix_s = self.poster.lead.config.world.clock.unix_ms() / 1000;
+        let unix_s = self.poster.node.world.clock.unix_ms() / 1000;
         let request = Request::builder()
             .method(Method::POST)
             .uri(&url.path)

@@ -6,6 +6,7 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -23,7 +24,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::reach;
 use super::url::Url;
-use crate::lead::Lead;
+use crate::context::NodeContext;
 
 /// How long a receiver may take for its answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
@@ -32,7 +33,7 @@ const CONNECT_TIMEOUT: Duration = CONNECT.saturating_mul(10);
 
 /// Posts to hooks. Shared by all of them.
 pub(in super::super) struct Poster {
-    pub(super) lead: Lead,
+    pub(super) node: Arc<NodeContext>,
     members: reach::Members,
     tls: Connector,
 }
@@ -43,11 +44,11 @@ trait Duplex: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Duplex for T {}
 
 impl Poster {
-    pub(in super::super) fn new(lead: &Lead) -> Self {
+    pub(in super::super) fn new(node: &Arc<NodeContext>) -> Self {
         Poster {
-            lead: lead.clone(),
+            node: node.clone(),
             members: reach::Members::default(),
-            tls: Connector::of_machine(&lead.config.world),
+            tls: Connector::of_machine(&node.world),
         }
     }
 
@@ -70,13 +71,13 @@ impl Poster {
 
     /// Connects to the first allowed address that answers.
     async fn connect(&self, url: &Url) -> Result<Box<dyn Duplex>, String> {
-        let allowed = reach::allowed(&self.lead, &self.members, &url.addr).await?;
+        let allowed = reach::allowed(&self.node, &self.members, &url.addr).await?;
         let connected = connect_any(&allowed, |at| self.connect_to(at, url)).await;
         connected.map_err(|error| format!("{}: {error}", url.addr))
     }
 
     async fn connect_to(&self, at: SocketAddr, url: &Url) -> io::Result<Box<dyn Duplex>> {
-        let stream: Stream = self.lead.config.world.network.connect(&at.to_string()).await?;
+        let stream: Stream = self.node.world.network.connect(&at.to_string()).await?;
         if !url.is_encrypted {
             return Ok(Box::new(stream));
         }

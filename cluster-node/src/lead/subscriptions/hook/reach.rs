@@ -19,7 +19,7 @@ use gossamer_world::World;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
-use crate::lead::Lead;
+use crate::context::NodeContext;
 
 /// How long the lookup of a name may take. A client may be waiting for it.
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -84,18 +84,22 @@ async fn look_up(world: &World, addr: &str) -> Vec<SocketAddr> {
 
 /// Returns the addresses of `host:port` that a hook may reach. There is at least one. An error says why there is none, and who can change
 /// that.
-pub(super) async fn allowed(lead: &Lead, members: &Members, addr: &str) -> Result<Vec<SocketAddr>, String> {
-    let network = &lead.config.world.network;
+pub(super) async fn allowed(
+    node: &NodeContext,
+    members: &Members,
+    addr: &str,
+) -> Result<Vec<SocketAddr>, String> {
+    let network = &node.world.network;
     let found = timeout(RESOLVE_TIMEOUT, network.resolve(addr)).await;
     let found = found.map_err(|_| format!("{addr}: the name server does not answer"))?;
     let found = found.map_err(|error| format!("{addr}: {error}"))?;
     // The setting was checked when it was set. If a later version has allowed a value that this one cannot read, it opens nothing here.
-    let open: Networks = lead.catalogue.text(TextSetting::HookTargets).parse().unwrap_or_default();
+    let open: Networks = node.catalogue.text(TextSetting::HookTargets).parse().unwrap_or_default();
     let (mut allowed, mut refused) = (Vec::new(), None);
     for at in found {
         let ip = real_destination(at.ip());
         let why = match why_not(ip) {
-            None => of_cluster(lead, members, ip).await,
+            None => of_cluster(node, members, ip).await,
             why => why,
         };
         match why {
@@ -152,16 +156,16 @@ fn why_not(ip: IpAddr) -> Option<&'static str> {
 }
 
 /// Why an address is closed if it belongs to a machine of the cluster.
-async fn of_cluster(lead: &Lead, members: &Members, ip: IpAddr) -> Option<&'static str> {
-    let mut nodes = lead.peers.all();
+async fn of_cluster(node: &NodeContext, members: &Members, ip: IpAddr) -> Option<&'static str> {
+    let mut nodes = node.peers.all();
     // The addresses of removed nodes stay known. Other machines may have them by now.
-    nodes.retain(|(node, _)| !lead.catalogue.has_removed(*node));
-    let mut addrs: Vec<String> = lead.config.queues.borrow().clone();
+    nodes.retain(|(id, _)| !node.catalogue.has_removed(*id));
+    let mut addrs: Vec<String> = node.config.queues.borrow().clone();
     addrs.extend(nodes.into_iter().map(|(_, address)| address.control));
-    let is_known = members.ips(&lead.config.world, addrs).await.contains(&ip);
+    let is_known = members.ips(&node.world, addrs).await.contains(&ip);
     // For one of its own addresses, the system uses that address as the source, too. This call only looks up the route.
     let to = SocketAddr::new(ip, 1).to_string();
-    let from = lead.config.world.network.local_address_towards(&to).await;
+    let from = node.world.network.local_address_towards(&to).await;
     let is_own = from.is_ok_and(|from| from.to_canonical() == ip);
     (is_known || is_own).then_some("which is a machine of the cluster")
 }
