@@ -1,5 +1,6 @@
 //! `gossamer audit`: who changed keys, machines, settings and the token, and who has made files public.
 
+use gossamer_actions::text::name::shown;
 use gossamer_client::{Client, Effect, Kind as ErrorKind, LastingEffect};
 use gossamer_proto::login::ChildId;
 use gossamer_proto::rights::{EVERYTHING, Rights};
@@ -10,7 +11,6 @@ use gossamer_proto::v1::{
 };
 use serde::Serialize;
 
-use super::key::shown;
 use super::{config, history, own_client};
 use crate::args::Common;
 use crate::failure::{Failure, REFUSED};

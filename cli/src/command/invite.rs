@@ -1,5 +1,6 @@
 //! `gossamer invite`: a link with which a person chooses a password and signs in.
 
+use gossamer_actions::text::name::shown;
 use gossamer_client::Kind;
 use gossamer_client::logins::{InvitationLink, Invitee, id_of};
 use gossamer_proto::rights::Rights;
@@ -77,7 +78,7 @@ pub(super) async fn run(common: &Common, invite: Invite) -> Result<(), Failure> 
     {
         tell!(
             "{name} can store files, but see none. For that: gossamer key grant {name} --read {}",
-            for_shell(key::shown(scope))
+            for_shell(shown(scope))
         );
     }
     Ok(())

@@ -1,8 +1,7 @@
 //! `gossamer key`: keys of people and programs, and what each may do.
 
-pub(super) use gossamer_actions::rights::date;
-use gossamer_actions::rights::{TypedRights, scope};
-pub(super) use gossamer_actions::text::name::shown;
+use gossamer_actions::rights::{TypedRights, date, scope};
+use gossamer_actions::text::name::shown;
 use gossamer_broker::topic;
 use gossamer_client::{AskError, Client, KeyInfo};
 use gossamer_proto::rights::{self, GRANTS_AT_ONCE, GUESTS_NAME, Rights, is_login};

@@ -1,5 +1,6 @@
 //! `gossamer link NAME`: lets somebody without a key open a file or folder in a browser.
 
+use gossamer_actions::rights::date;
 use gossamer_client::endpoints::Endpoint;
 use gossamer_client::folders::as_folder;
 use gossamer_client::link::Link;
@@ -9,7 +10,7 @@ use gossamer_proto::name::is_folder;
 use gossamer_world::World;
 use serde::Serialize;
 
-use super::key::{date, failed, inherited};
+use super::key::{failed, inherited};
 use super::{client_of, credential, full_entry};
 use crate::args::{self, Common};
 use crate::failure::{Failure, NOT_FOUND, REFUSED, USAGE};

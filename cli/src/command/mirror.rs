@@ -1,11 +1,11 @@
 //! `gossamer mirror`: keeps folders in other clusters, too.
 
+use gossamer_actions::text::name::shown;
 use gossamer_proto::name;
 use gossamer_proto::rights::EVERYTHING;
 use gossamer_proto::typed;
 use serde::Serialize;
 
-use super::key::shown;
 use super::{bad_name, other_clusters, own_client, subscriptions};
 use crate::args::{self, Common, MirrorAction};
 use crate::failure::{FAILED, Failure, REFUSED, USAGE};

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use gossamer_actions::text::name::shown;
 use gossamer_client::mount::{MountError, SessionId};
 use gossamer_proto::v1::MountState;
 use serde::Serialize;
 
-use super::key::shown;
 use super::own_client;
 use crate::args::Common;
 use crate::failure::{Failure, NOT_FOUND};

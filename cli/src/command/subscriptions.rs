@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use gossamer_actions::text::name::shown;
 use gossamer_client::{AskError, Subscription, Target};
 use gossamer_proto::typed;
 use serde::Serialize;
 
-use super::key::shown;
 use super::own_client;
 use crate::args::Common;
 use crate::failure::{Failure, NOT_FOUND, USAGE};

@@ -1,10 +1,10 @@
 //! How `gossamer audit` shows changes of buckets, snapshots, old versions and locks.
 
+use gossamer_actions::text::name::shown;
 use gossamer_proto::v1::{HistoryChange, ObjectLock, SetBucket, amend, history_change::Kind};
 
 use super::bucket::versioning;
 use super::lock::{self, ShownLock};
-use crate::command::key::shown;
 use crate::show::size;
 
 /// What has happened, to what, and the details. None for a change that only a later version audits.

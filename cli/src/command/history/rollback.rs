@@ -2,6 +2,7 @@
 
 use futures_util::TryStreamExt;
 use gossamer_actions::rollback::{Count, Plan, Step, suggest_snapshots};
+use gossamer_actions::text::name::shown;
 use gossamer_actions::undo::Restore;
 use gossamer_actions::{Error, Observer};
 use gossamer_client::Client;
@@ -11,7 +12,6 @@ use serde::Serialize;
 
 use super::{stranded, view};
 use crate::args::{Common, Rollback, Since};
-use crate::command::key::shown;
 use crate::command::{client, full_entry, mount};
 use crate::failure::{COMPACTED, Failure};
 use crate::failures::{self, say_failed};

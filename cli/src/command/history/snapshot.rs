@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use gossamer_actions::text::name::shown;
 use gossamer_client::folders::as_folder;
 use gossamer_client::history::FolderSnapshot;
 use serde::Serialize;
 
 use super::author;
 use crate::args::{Common, SnapshotAction, time};
-use crate::command::key::shown;
 use crate::command::{client, full_entry};
 use crate::failure::{Failure, NOT_FOUND};
 use crate::failures::one_by_one;

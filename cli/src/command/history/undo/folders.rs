@@ -1,6 +1,7 @@
 //! `gossamer undo FOLDER/` and `--since`: counts first, asks, then brings back many files at a time.
 
 use futures_util::{StreamExt, TryStreamExt};
+use gossamer_actions::text::name::shown;
 use gossamer_actions::undo::{Changes, Plan, Request, Rest, Restore, ShortLived, Source, is_off};
 use gossamer_actions::{Error, Observer, Outcome};
 use gossamer_client::Client;
@@ -11,7 +12,6 @@ use gossamer_proto::typed::for_shell;
 use super::{is_file, say};
 use crate::args::{Common, Since, Undo};
 use crate::command::history::{stranded, view};
-use crate::command::key::shown;
 use crate::command::prefix::first_of;
 use crate::failure::Failure;
 use crate::failures::{self, say_failed};
