@@ -36,6 +36,19 @@ pub(crate) fn data_folder(typed: Option<PathBuf>) -> Result<PathBuf, Failure> {
     typed.map_or_else(|| Ok(gossamer_machine::place::base()?), absolute)
 }
 
+/// The path of a disk as the list has it. The disk is not asked, because it may hang.
+pub(crate) fn disk_path(typed: impl AsRef<Path>) -> Result<PathBuf, Failure> {
+    let typed = typed.as_ref();
+    check(typed)?;
+    let path = std::path::absolute(typed)
+        .map_err(|error| Failure::new(FAILED, format!("{}: {error}", typed.display())))?;
+    Ok(if path.iter().any(|part| part == "..") {
+        gossamer_machine::folders::resolved(&path)
+    } else {
+        path.components().collect()
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

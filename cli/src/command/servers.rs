@@ -1,16 +1,19 @@
 //! `gossamer node` and `gossamer queue`, which run a single server, and what they share with `up` and `dev`.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use futures_util::TryFutureExt;
 use gossamer_machine::config::{GivenToken, Ports, Role, Tuning};
 use gossamer_machine::{Config, Events, Machine, place};
+use gossamer_proto::certificate::Certificate;
+use gossamer_world::World;
 use tokio_util::sync::CancellationToken;
 
 use super::registry;
 use super::signals::until_signal;
-use crate::args::{self, Common, Node, Queue};
-use crate::failure::Failure;
+use crate::args::{self, Certified, Common, Node, Queue, Up};
+use crate::failure::{FAILED, Failure};
 use crate::{here, show};
 
 pub(super) async fn node(common: &Common, node: Node) -> Result<(), Failure> {
@@ -73,6 +76,41 @@ pub(super) fn config(common: &Common, role: Role, dir: PathBuf) -> Result<Config
         None => GivenToken::Absent,
     };
     Ok(Config { token, insecure: common.insecure, queues: common.given_queues(), ..defaults(role, dir) })
+}
+
+/// The machine that the options of `up` describe. Reads the files that they name.
+pub(super) fn up_config(common: &Common, up: &Up, dir: PathBuf) -> Result<Config, Failure> {
+    Ok(Config {
+        disks: up.disk.iter().map(here::disk_path).collect::<Result<_, _>>()?,
+        start_over: up.begin.new,
+        cluster_name: up.cluster.clone(),
+        ports: Ports {
+            queue: up.listen,
+            http: up.http,
+            node: up.node_listen,
+            data: up.node_data,
+            mqtt: up.mqtt.mqtt,
+            s3: up.s3,
+            drip: up.member.drip_listen,
+        },
+        advertise: up.advertise.clone(),
+        registry: Some(registry::settings(common, &up.registry_args)?),
+        certificate: certificate(&up.certified)?,
+        plain: up.mqtt.plain,
+        hold_level: up.rise.hold_level,
+        provision: up.provision.wishes(),
+        tuning: tuning(&up.tuning),
+        ..config(common, Role::Up, dir)?
+    })
+}
+
+/// The certificate for third-party clients, which cannot use gossamer's keys, if the user gave one.
+pub(super) fn certificate(given: &Certified) -> Result<Option<Arc<Certificate>>, Failure> {
+    let Some((chain, key)) = given.cert.as_ref().zip(given.key.as_ref()) else { return Ok(None) };
+    // The two files may be in the middle of being replaced, so the exit code lets a service retry.
+    let opened =
+        Certificate::open(&World::real(), chain, key).map_err(|error| Failure::new(FAILED, error))?;
+    Ok(Some(Arc::new(opened)))
 }
 
 pub(super) fn tuning(typed: &args::Tuning) -> Tuning {

@@ -4,25 +4,21 @@
 //! `deploy/debian/gossamer.service`.
 
 use std::collections::BTreeSet;
-use std::fs::{self, Permissions};
 use std::io;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 use std::time::Duration;
 
 use gossamer_client::endpoints::Endpoints;
 use gossamer_machine::credentials::{self, FolderToken, key};
 use gossamer_machine::{Config, folders, join, owner_only, place, wrong_cluster};
 use gossamer_world::World;
-use tokio::process::Command;
 
-use super::disk::drop_in;
-use super::{token, up};
-use crate::args::{Common, Up, secret};
+use super::{servers, token};
+use crate::args::{Common, Up};
 use crate::failure::{FAILED, Failure, USAGE};
 use crate::here::absolute;
 use crate::show::{self, tell};
+use crate::unit::sandbox::{check, check_right, check_writable, is_hidden};
 use crate::unit::{self, NAME, Unit, systemctl};
 
 /// A file with settings that systemd adds to those of the unit.
@@ -32,12 +28,6 @@ const FLOATING_FILE: &str = "/etc/systemd/system/gossamer.service.d/floating.con
 const FLOATING_SETTINGS: &str = include_str!("../../../deploy/debian/floating.conf");
 /// How long the cluster may take to say where it is reached.
 const ENDPOINTS_TIMEOUT: Duration = Duration::from_secs(12);
-/// Folders that the unit hides from the service, unless it needs something there.
-const HIDDEN_FOLDERS: [&str; 5] = ["/home/", "/root/", "/run/user/", "/tmp/", "/var/tmp/"];
-/// Folders in which the unit does not let the service write, with all disks that are mounted below them.
-const READ_ONLY_FOLDERS: [&str; 4] = ["/usr", "/etc", "/boot", "/efi"];
-/// Properties of the unit that give the service other rights than its user has.
-const EXTRA_RIGHTS_PROPERTIES: [&str; 3] = ["AmbientCapabilities", "Group", "SupplementaryGroups"];
 
 pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
     let (unit, before) = installed().await?;
@@ -52,10 +42,10 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
         check_right("--cert and --key", &unit, ("read", "-r"), file).await?;
     }
     // The service would name a fault of these files only in its log, and after it has stopped.
-    let config = up::config(common, &up, dir.clone())?;
+    let config = servers::up_config(common, &up, dir.clone())?;
     let new_disks = folders::disks::unlisted(&dir, &config.disks)?;
     for disk in &config.disks {
-        drop_in::check(&unit, disk).await?;
+        unit::disk::check(&unit, disk).await?;
     }
     if up.dir.is_some() {
         let real = folders::resolved(&dir);
@@ -108,15 +98,15 @@ pub(super) async fn run(common: &Common, up: Up) -> Result<(), Failure> {
     }
     let mut has_hidden_disk = false;
     for disk in &config.disks {
-        has_hidden_disk |= drop_in::write(&unit, disk)?;
+        has_hidden_disk |= unit::disk::write(&unit, disk)?;
     }
     // The default folder may be a link into a hidden one. Settings that are there already are not replaced for that.
     let needs_settings = is_hidden(&dir) && !Path::new(DROP_IN_FILE).exists();
     let is_changed = (needs_settings || up.dir.is_some() || !up.lasting.is_empty() || !queues.is_empty())
-        && write(Path::new(DROP_IN_FILE), &settings(&dir, &up.lasting, &queues))
+        && unit::write(Path::new(DROP_IN_FILE), &settings(&dir, &up.lasting, &queues))
             .map_err(|error| Failure::new(FAILED, format!("{DROP_IN_FILE}: {error}")))?;
     let has_new_rights = up.floating
-        && write(Path::new(FLOATING_FILE), FLOATING_SETTINGS)
+        && unit::write(Path::new(FLOATING_FILE), FLOATING_SETTINGS)
             .map_err(|error| Failure::new(FAILED, format!("{FLOATING_FILE}: {error}")))?;
     systemctl(&["daemon-reload"]).await?;
     systemctl(&["--quiet", "enable", NAME]).await?;
@@ -199,78 +189,11 @@ async fn installed() -> Result<(Unit, PathBuf), Failure> {
     }
 }
 
-/// Refuses paths with characters that have a special meaning in a unit, or that need different quoting in each of its settings.
-pub(super) fn check(option: &str, path: &Path) -> Result<(), Failure> {
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "/._-+@:,=".contains(letter);
-    if path.is_absolute() && path.to_str().is_some_and(|path| path.chars().all(is_plain)) {
-        return Ok(());
-    }
-    let text = format!(
-        "{option}: a service needs an absolute path of letters, digits and /._-+@:,= such as a symbolic link to {}",
-        path.display()
-    );
-    Err(Failure::new(USAGE, text))
-}
-
-/// Refuses a data folder that the unit makes read-only. The service would fail at every start, and blame the disk.
-pub(super) fn check_writable(option: &str, unit: &Unit, dir: &Path) -> Result<(), Failure> {
-    // An administrator may have lifted the protection.
-    if unit.get("ProtectSystem") != "full" || !unit.get("ReadWritePaths").is_empty() {
-        return Ok(());
-    }
-    let real = folders::resolved(dir);
-    let Some(above) = READ_ONLY_FOLDERS.iter().find(|above| real.starts_with(above)) else { return Ok(()) };
-    let text = format!(
-        "{option}: the service may not write below {above}; use another folder, such as /srv/gossamer"
-    );
-    Err(Failure::new(USAGE, text))
-}
-
-/// Refuses a path if the service's user lacks a right there. `what` names the right, and `letter` is the option of test(1) for it. The
-/// service itself would only say so in its log.
-pub(super) async fn check_right(
-    option: &str,
-    unit: &Unit,
-    (what, letter): (&str, &str),
-    path: &Path,
-) -> Result<(), Failure> {
-    // `runuser` would not apply the rights that an administrator has added to the unit.
-    if has_extra_file_rights(unit) {
-        return Ok(());
-    }
-    let user = unit.get("User");
-    // Groups and access control lists decide as well, so the system has to tell. If it cannot, nothing is refused.
-    let mut test = Command::new("runuser");
-    test.args(["-u", user, "--", "test", "!", letter]).arg(path).kill_on_drop(true);
-    test.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    secret::remove_hidden_arguments(&mut test);
-    if !path.exists() || !test.status().await.is_ok_and(|status| status.success()) {
-        return Ok(());
-    }
-    let shown = path.display();
-    let text = format!(
-        "{option}: the service runs as user {user}, who may not {what} {shown}; change its rights first"
-    );
-    Err(Failure::new(USAGE, text))
-}
-
-fn has_extra_file_rights(unit: &Unit) -> bool {
-    let mut rights =
-        EXTRA_RIGHTS_PROPERTIES.iter().flat_map(|property| unit.get(property).split_whitespace());
-    rights.any(|right| !right.starts_with("cap_net_"))
-}
-
 /// Whether a process uses the folder.
 fn is_in_use(dir: &Path) -> bool {
     let lock = dir.join("lock");
     lock.exists()
         && World::real().files.lock(&lock).is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
-}
-
-/// Whether this is an absolute path that the unit hides from the service, or that leads to one by symbolic links.
-pub(super) fn is_hidden(path: &Path) -> bool {
-    let is_below = |path: &Path| HIDDEN_FOLDERS.iter().any(|hidden| path.starts_with(hidden));
-    path.is_absolute() && (is_below(path) || is_below(&folders::resolved(path)))
 }
 
 /// The drop-in file that makes the unit run with this folder and these options.
@@ -289,21 +212,6 @@ fn settings(dir: &Path, options: &[String], queues: &str) -> String {
          [Unit]\nRequiresMountsFor={shown}\n\n[Service]\n{hidden}\
          Environment=\"GOSSAMER_DIR={shown}\" \"GOSSAMER_OPTIONS={options}\" \"GOSSAMER_QUEUE={queues}\"\n"
     )
-}
-
-/// Writes a file that everybody may read, and returns whether that changed it.
-pub(super) fn write(file: &Path, text: &str) -> io::Result<bool> {
-    if fs::read_to_string(file).is_ok_and(|before| before == text) {
-        return Ok(false);
-    }
-    if let Some(folder) = file.parent() {
-        fs::create_dir_all(folder)?;
-        // This process creates everything for its owner alone.
-        fs::set_permissions(folder, Permissions::from_mode(0o755))?;
-    }
-    fs::write(file, text)?;
-    fs::set_permissions(file, Permissions::from_mode(0o644))?;
-    Ok(true)
 }
 
 #[cfg(test)]
@@ -328,36 +236,5 @@ mod tests {
         };
         assert!(protects("--cert=/etc/ssl/home/a.pem") && !protects("--cert=/home/anna/a.pem"));
         assert!(!protects("--cert=/proc/self/root/home/anna/a.pem"), "a symbolic link leads there");
-        assert!(check("--dir", Path::new("/srv/data-1")).is_ok());
-        for dir in ["/srv/my data", "/srv/%h", "/srv/\"", "/srv/$x"] {
-            assert_eq!(check("--dir", Path::new(dir)).unwrap_err().code, USAGE, "{dir}");
-        }
-    }
-
-    /// A folder that the unit makes read-only is refused, unless an administrator has changed the unit.
-    #[test]
-    fn read_only_folders() {
-        let is_refused =
-            |shown: &str, dir: &str| check_writable("--dir", &Unit::of(shown), Path::new(dir)).is_err();
-        assert!(is_refused("ProtectSystem=full", "/usr/not-there/gossamer"));
-        assert!(!is_refused("ProtectSystem=full", "/usr-data/gossamer"));
-        assert!(!is_refused("ProtectSystem=no", "/usr/not-there/gossamer"));
-        assert!(!is_refused("ProtectSystem=full\nReadWritePaths=/usr/not-there", "/usr/not-there/gossamer"));
-    }
-
-    /// The rights for a floating address open no file.
-    #[test]
-    fn extra_rights() {
-        assert!(!has_extra_file_rights(&Unit::of("AmbientCapabilities=cap_net_admin cap_net_raw")));
-        assert!(has_extra_file_rights(&Unit::of("AmbientCapabilities=cap_dac_read_search cap_net_raw")));
-    }
-
-    /// Everybody can read what `systemctl cat` shows, and the same settings once more change nothing.
-    #[test]
-    fn written_once() {
-        let dir = tempfile::tempdir().unwrap();
-        let file = dir.path().join("unit.d/up.conf");
-        assert!(write(&file, "a").unwrap() && !write(&file, "a").unwrap() && write(&file, "b").unwrap());
-        assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o644);
     }
 }

@@ -11,7 +11,6 @@ use serde::Serialize;
 use super::inspect::Findings;
 use super::opened::Opened;
 use crate::args::{BackupRestore, Common, time};
-use crate::command::disk;
 use crate::failure::{FAILED, Failure};
 use crate::here;
 use crate::show::{self, size, tell};
@@ -34,7 +33,7 @@ struct Outcome<'a> {
 pub(super) async fn run(common: &Common, args: BackupRestore) -> Result<(), Failure> {
     owner_only::begin();
     let (began, dir) = (Instant::now(), here::data_folder(args.access.dir.clone())?);
-    let disks = args.disk.iter().map(disk::absolute).collect::<Result<_, _>>()?;
+    let disks = args.disk.iter().map(here::disk_path).collect::<Result<_, _>>()?;
     let (opened, repository) = Opened::typed(common, &args.target, &args.access).await?;
     let (manifest, repository) = opened.choose(repository, args.at.as_deref()).await?;
     let reserve_bytes = args.reserve.map(|mebibytes| mebibytes.saturating_mul(1 << 20));

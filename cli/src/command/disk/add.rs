@@ -10,11 +10,12 @@ use gossamer_proto::disk::{is_out, use_name};
 use gossamer_proto::v1::{DiskReports, DiskUse};
 use gossamer_world::World;
 
+use super::DataFolder;
 use super::list::Disk;
-use super::{DataFolder, drop_in};
 use crate::args::Common;
 use crate::failure::{FAILED, Failure, REFUSED};
 use crate::show::{self, size, tell};
+use crate::unit;
 
 pub(super) async fn run(common: &Common, folder: &DataFolder, path: &Path) -> Result<(), Failure> {
     let (added, revision) =
@@ -65,7 +66,7 @@ async fn add(folder: &DataFolder, path: &Path) -> Result<(Added, u64), Failure> 
     };
     disks::check(&folder.dir, path)?;
     if let Some(unit) = &folder.unit {
-        drop_in::check(unit, path).await?;
+        unit::disk::check(unit, path).await?;
     }
     let disk = path.to_owned();
     disks::create_for_owner(&folder.dir, std::slice::from_ref(&disk))?;
@@ -76,7 +77,7 @@ async fn add(folder: &DataFolder, path: &Path) -> Result<(Added, u64), Failure> 
     };
     let added = folder.work(change).await?;
     if let Some(unit) = &folder.unit {
-        drop_in::apply(unit, path).await?;
+        unit::disk::apply(unit, path).await?;
     }
     Ok(added)
 }

@@ -1,9 +1,8 @@
 //! `gossamer disk`: the chunk disks of this machine. It works on the data folder and needs no cluster; a running node follows.
 //!
-//! - [`list`], [`add`], [`remove`]: the actions; [`drop_in`]: what the systemd service needs for a disk
+//! - [`list`], [`add`], [`remove`]: the actions
 
 mod add;
-pub(super) mod drop_in;
 pub(super) mod list;
 mod remove;
 
@@ -18,8 +17,8 @@ use gossamer_world::World;
 use tokio::time::{Instant, sleep};
 
 use crate::args::{Common, Disk, DiskAction};
-use crate::failure::{FAILED, Failure, NOT_FOUND};
-use crate::here;
+use crate::failure::{Failure, NOT_FOUND};
+use crate::here::disk_path;
 use crate::unit::Unit;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -38,12 +37,12 @@ pub(super) async fn run(common: &Common, args: Disk) -> Result<(), Failure> {
     let folder = DataFolder::find(args.dir).await?;
     match args.action.unwrap_or(DiskAction::List) {
         DiskAction::List => list::run(common, &folder).await,
-        DiskAction::Add { path } => add::run(common, &folder, &absolute(&path)?).await,
+        DiskAction::Add { path } => add::run(common, &folder, &disk_path(&path)?).await,
         DiskAction::Remove { path, lost: false, .. } => {
-            remove::drain(common, &folder, &absolute(&path)?).await
+            remove::drain(common, &folder, &disk_path(&path)?).await
         }
         DiskAction::Remove { path, lost: true, yes } => {
-            let path = absolute(&path)?;
+            let path = disk_path(&path)?;
             if !yes {
                 remove::confirm_lost(&folder, &path).await?;
             }
@@ -52,25 +51,12 @@ pub(super) async fn run(common: &Common, args: Disk) -> Result<(), Failure> {
     }
 }
 
-/// The path of a disk as the list has it. The disk is not asked, because it may hang.
-pub(super) fn absolute(typed: impl AsRef<Path>) -> Result<PathBuf, Failure> {
-    let typed = typed.as_ref();
-    here::check(typed)?;
-    let path = std::path::absolute(typed)
-        .map_err(|error| Failure::new(FAILED, format!("{}: {error}", typed.display())))?;
-    Ok(if path.iter().any(|part| part == "..") {
-        folders::resolved(&path)
-    } else {
-        path.components().collect()
-    })
-}
-
 impl DataFolder {
     async fn find(typed: Option<PathBuf>) -> Result<DataFolder, Failure> {
         let unit = Unit::look().await.filter(|_| rustix::process::geteuid().is_root());
         let served = unit.as_ref().and_then(Unit::folder);
         let dir = match typed {
-            Some(dir) => absolute(dir)?,
+            Some(dir) => disk_path(dir)?,
             None => {
                 let usual = served.clone().map_or_else(place::local, Ok)?;
                 [usual.clone()]

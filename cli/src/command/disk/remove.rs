@@ -9,13 +9,14 @@ use gossamer_proto::disk::{is_out, use_name};
 use gossamer_proto::v1::{DiskReport, DiskReports, DiskUse};
 use gossamer_world::World;
 
+use super::DataFolder;
 use super::list::Disk;
-use super::{DataFolder, drop_in};
 use crate::args::Common;
 use crate::failure::{FAILED, Failure, REFUSED};
 use crate::question;
 use crate::show::progress::Bar;
 use crate::show::{self, size};
+use crate::unit;
 
 /// Lets the node empty a disk, and waits for that.
 pub(super) async fn drain(common: &Common, folder: &DataFolder, path: &Path) -> Result<(), Failure> {
@@ -143,7 +144,7 @@ async fn change(
 
 async fn finish(common: &Common, folder: &DataFolder, path: &Path, text: &str) -> Result<(), Failure> {
     if folder.unit.is_some() {
-        drop_in::remove(path).await?;
+        unit::disk::remove(path).await?;
     }
     if common.json { show::json(&Disk::at(path, Some("removed"))) } else { show::line(text) }
 }

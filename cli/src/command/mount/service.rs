@@ -101,8 +101,7 @@ impl Service {
         config.check(&client_of(common, access.queues.clone(), access.trust.clone())?).await?;
         let words = self.command(common, args, &config, self.token_file(common, &access)?)?;
         let file = self.unit_file();
-        crate::command::service::write(&file, &self.text(args, &words))
-            .map_err(|error| failed(&file, &error))?;
+        unit::write(&file, &self.text(args, &words)).map_err(|error| failed(&file, &error))?;
         systemctl(&["daemon-reload"]).await?;
         systemctl(&["--quiet", "enable", &self.name]).await?;
         let Err(failure) = systemctl(&["restart", &self.name]).await else { return Ok(()) };

@@ -64,7 +64,7 @@ fn config(common: &Common, server: Server) -> Result<Config, Failure> {
     let page =
         address(server.console_address, "MINIO_CONSOLE_ADDRESS")?.unwrap_or_else(|| s3.with_port(None));
     let s3 = s3.with_port(s3.port().or(Some(S3_PORT)));
-    let certificate = up::certificate(&certified(server.certs_dir))?;
+    let certificate = servers::certificate(&certified(server.certs_dir))?;
     let usual = servers::config(common, Role::Up, volume.join(DATA_DIR))?;
     let config = Config {
         cluster_name: Some(CLUSTER_NAME.to_owned()),

@@ -1,6 +1,14 @@
 //! The systemd service of this machine, which the Debian package installs: what systemd says of it, and changes to it.
+//!
+//! - [`sandbox`]: which paths it can use; [`disk`]: what it needs for a chunk disk
+
+pub(crate) mod disk;
+pub(crate) mod sandbox;
 
 use std::collections::BTreeMap;
+use std::fs::{self, Permissions};
+use std::io;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
@@ -67,6 +75,21 @@ pub(crate) async fn systemctl(words: &[&str]) -> Result<(), Failure> {
     }
 }
 
+/// Writes a file that everybody may read, and returns whether that changed it.
+pub(crate) fn write(file: &Path, text: &str) -> io::Result<bool> {
+    if fs::read_to_string(file).is_ok_and(|before| before == text) {
+        return Ok(false);
+    }
+    if let Some(folder) = file.parent() {
+        fs::create_dir_all(folder)?;
+        // This process creates everything for its owner alone.
+        fs::set_permissions(folder, Permissions::from_mode(0o755))?;
+    }
+    fs::write(file, text)?;
+    fs::set_permissions(file, Permissions::from_mode(0o644))?;
+    Ok(true)
+}
+
 fn command(words: &[&str]) -> Command {
     let mut command = Command::new("systemctl");
     command.args(words).stdin(Stdio::null()).kill_on_drop(true);
@@ -86,5 +109,14 @@ mod tests {
         assert_eq!((unit.get("StatusText"), unit.get("Result")), ("a=b", ""));
         assert_eq!(unit.folder(), Some(PathBuf::from("/srv/a=b")));
         assert_eq!(Unit::of("LoadState=loaded\nEnvironment=\n").folder(), None);
+    }
+
+    /// Everybody can read what `systemctl cat` shows, and the same settings once more change nothing.
+    #[test]
+    fn written_once() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("unit.d/up.conf");
+        assert!(write(&file, "a").unwrap() && !write(&file, "a").unwrap() && write(&file, "b").unwrap());
+        assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o644);
     }
 }

@@ -8,36 +8,35 @@ use std::path::{Path, PathBuf};
 use gossamer_cluster_node::storage::disks::own_dir;
 use gossamer_machine::folders;
 
-use crate::command::service;
+use super::{NAME, Unit, sandbox, systemctl};
 use crate::failure::{FAILED, Failure};
-use crate::unit::{NAME, Unit, systemctl};
 
 /// Fails if the service could not use a disk at this path.
-pub(in crate::command) async fn check(unit: &Unit, path: &Path) -> Result<(), Failure> {
-    service::check("disk", path)?;
-    service::check_writable("disk", unit, path)?;
+pub(crate) async fn check(unit: &Unit, path: &Path) -> Result<(), Failure> {
+    sandbox::check("disk", path)?;
+    sandbox::check_writable("disk", unit, path)?;
     for above in path.ancestors().chain(folders::resolved(path).ancestors()) {
-        service::check_right("disk", unit, ("enter", "-x"), above).await?;
+        sandbox::check_right("disk", unit, ("enter", "-x"), above).await?;
     }
     Ok(())
 }
 
 /// Writes the file, and returns whether the service sees the disk only after a restart.
-pub(in crate::command) fn write(unit: &Unit, path: &Path) -> Result<bool, Failure> {
+pub(crate) fn write(unit: &Unit, path: &Path) -> Result<bool, Failure> {
     let file = file(path);
-    service::write(&file, &settings(path))
+    super::write(&file, &settings(path))
         .map_err(|error| Failure::new(FAILED, format!("{}: {error}", file.display())))?;
-    Ok(service::is_hidden(path) && unit.get("ProtectHome") != "no")
+    Ok(sandbox::is_hidden(path) && unit.get("ProtectHome") != "no")
 }
 
 /// Writes the file, and lets it take effect.
-pub(super) async fn apply(unit: &Unit, path: &Path) -> Result<(), Failure> {
+pub(crate) async fn apply(unit: &Unit, path: &Path) -> Result<(), Failure> {
     let needs_restart = write(unit, path)?;
     systemctl(&["daemon-reload"]).await?;
     if needs_restart { systemctl(&["try-restart", NAME]).await } else { Ok(()) }
 }
 
-pub(super) async fn remove(path: &Path) -> Result<(), Failure> {
+pub(crate) async fn remove(path: &Path) -> Result<(), Failure> {
     if std::fs::remove_file(file(path)).is_ok() { systemctl(&["daemon-reload"]).await } else { Ok(()) }
 }
 
@@ -53,7 +52,7 @@ fn settings(path: &Path) -> String {
         .filter(|above| above.parent().is_some())
         .map(|above| escaped(above) + ".mount")
         .collect();
-    let hidden = if service::is_hidden(path) { "ProtectHome=no\nPrivateTmp=no\n" } else { "" };
+    let hidden = if sandbox::is_hidden(path) { "ProtectHome=no\nPrivateTmp=no\n" } else { "" };
     format!(
         "# `gossamer disk` writes and removes this file.\n[Unit]\nAfter={}\n\n[Service]\n{hidden}\
          ExecStartPre=-+/usr/bin/timeout -s KILL 60 /usr/bin/find {} ! -user gossamer -execdir chown -h gossamer:gossamer {{}} +\n",
