@@ -27,6 +27,7 @@ use bytes::Bytes;
 use gossamer_proto::{epoch, v1};
 use gossamer_registry::{KnownNeighbours, Neighbour, Record, RegistryKey, record};
 use tokio::sync::Semaphore;
+use tokio_util::sync::CancellationToken;
 
 pub(crate) use circle::check as check_circle;
 pub(crate) use mirror::Mirror;
@@ -52,6 +53,8 @@ struct NeighboursInner {
     /// Ids of pings that arrived here, newest last.
     pings: Mutex<VecDeque<Bytes>>,
     sending: Mutex<BTreeMap<Bytes, send::RunningCopy>>,
+    /// Ends the copies when the node stops. Each holds this value, and with it the stores.
+    stopped: CancellationToken,
     /// Memory for the files being copied, in MiB.
     room: Semaphore,
     /// Copies that succeeded recently, newest last.
@@ -77,14 +80,16 @@ impl Neighbours {
             problem,
             pings,
             sending,
+            stopped: CancellationToken::new(),
             sent,
             room,
             last_settings,
         }))
     }
 
-    /// Follows the registry until shutdown.
-    pub async fn run(self, shutdown: tokio_util::sync::CancellationToken) {
+    /// Follows the registry until shutdown. The copies end with this task, also if it is aborted.
+    pub async fn run(self, shutdown: CancellationToken) {
+        let _ends_copies = self.0.stopped.clone().drop_guard();
         keep::run(self, shutdown).await;
     }
 

@@ -37,7 +37,7 @@ pub(super) struct RunningCopy {
     asked: Instant,
     moved: Arc<CopyProgress>,
     ended: watch::Receiver<CopyOutcome>,
-    _task: AbortOnDropHandle<()>,
+    _task: AbortOnDropHandle<Option<()>>,
 }
 
 /// Returns the progress of a copy, and starts it for the requester `by` if it is not running.
@@ -106,16 +106,18 @@ impl Neighbours {
         let (end, ended) = watch::channel(None);
         let (id, moved) = (Bytes::copy_from_slice(&send.id), Arc::new(CopyProgress::new()));
         let (neighbours, heard) = (self.clone(), moved.clone());
-        let task = AbortOnDropHandle::new(tokio::spawn(async move {
-            let (catalogue, asked) = (&neighbours.0.node.catalogue, task::Kind::SendFile(send.clone()));
-            let copied = tokio::select! {
-                copied = Box::pin(copy(&neighbours, &send, &heard)) => copied,
-                why = rights::revoked(catalogue, by, |clients| rights::judge(clients, by, &asked)) => {
-                    Err(Failure::new(Code::Refused, why))
-                }
-            };
-            end.send_replace(Some(copied));
-        }));
+        let task = AbortOnDropHandle::new(tokio::spawn(self.0.stopped.clone().run_until_cancelled_owned(
+            async move {
+                let (catalogue, asked) = (&neighbours.0.node.catalogue, task::Kind::SendFile(send.clone()));
+                let copied = tokio::select! {
+                    copied = Box::pin(copy(&neighbours, &send, &heard)) => copied,
+                    why = rights::revoked(catalogue, by, |clients| rights::judge(clients, by, &asked)) => {
+                        Err(Failure::new(Code::Refused, why))
+                    }
+                };
+                end.send_replace(Some(copied));
+            },
+        )));
         let known =
             RunningCopy { asked: Instant::now(), moved: moved.clone(), ended: ended.clone(), _task: task };
         sending.insert(id, known);
