@@ -31,26 +31,20 @@ pub(crate) enum BackupAction {
         after_help = "Examples:\n  gossamer backup key usb\n  gossamer backup key usb --key-file usb.key"
     )]
     Key {
-        /// The job
-        name: String,
         /// Save it in this file, which is never overwritten
         #[arg(long, value_name = "FILE")]
         key_file: Option<PathBuf>,
-        /// The data folder of `gossamer up` on this machine
-        #[arg(long, value_name = "DIR")]
-        dir: Option<PathBuf>,
+        #[command(flatten)]
+        job: BackupJob,
     },
     /// Remove the backups that a job no longer keeps, as each run does; on its machine
     #[command(after_help = "Example:\n  gossamer backup prune usb --dry-run")]
     Prune {
-        /// The job
-        name: String,
         /// Only list them
         #[arg(short = 'n', long)]
         dry_run: bool,
-        /// The data folder of `gossamer up` on this machine
-        #[arg(long, value_name = "DIR")]
-        dir: Option<PathBuf>,
+        #[command(flatten)]
+        job: BackupJob,
     },
     /// Make a backup now, and wait for it
     #[command(after_help = "Example:\n  gossamer backup run usb")]
@@ -72,12 +66,7 @@ pub(crate) enum BackupAction {
     #[command(
         after_help = "Examples:\n  gossamer backup check usb\n  gossamer backup check /mnt/usb --key-file K"
     )]
-    Check {
-        /// A job of this machine, a folder, or the URL of an S3 target
-        target: String,
-        #[command(flatten)]
-        access: BackupAccess,
-    },
+    Check(BackupTarget),
     /// End a job; its backups stay in the target
     #[command(after_help = "Example:\n  gossamer backup rm usb")]
     Rm {
@@ -97,12 +86,7 @@ pub(crate) enum BackupAction {
     /// Give the running cluster the content that none of its machines has any more
     #[command(after_help = "Example:\n  gossamer backup refill usb\n\n\
         No file, version or snapshot changes. Exit code 1 with a list of files: the target lacks their content.")]
-    Refill {
-        /// A job of this machine, a folder, or the URL of an S3 target
-        target: String,
-        #[command(flatten)]
-        access: BackupAccess,
-    },
+    Refill(BackupTarget),
     /// Rebuild the cluster in an empty data folder
     #[command(after_help = "Example:\n  gossamer backup restore /mnt/usb --key-file K\n  gossamer up\n\n\
         Exit code 1 with a list of files: the backup is damaged, and all the rest was restored.\n\
@@ -130,6 +114,40 @@ pub(crate) struct BackupAccess {
     pub(crate) dir: Option<PathBuf>,
 }
 
+/// A job of this machine.
+#[derive(Args, Debug)]
+pub(crate) struct BackupJob {
+    /// The job
+    pub(crate) name: String,
+    /// The data folder of `gossamer up` on this machine
+    #[arg(long, value_name = "DIR")]
+    dir: Option<PathBuf>,
+}
+
+impl BackupJob {
+    /// The access that finds the job, which has its own key and credentials.
+    pub(crate) fn to_access(&self) -> BackupAccess {
+        BackupAccess { dir: self.dir.clone(), ..BackupAccess::default() }
+    }
+}
+
+/// A target that is read as a whole.
+#[derive(Args, Debug)]
+pub(crate) struct BackupTarget {
+    /// A job of this machine, a folder, or the URL of an S3 target
+    pub(crate) target: String,
+    #[command(flatten)]
+    pub(crate) access: BackupAccess,
+}
+
+/// One of the backups of a target.
+#[derive(Args, Debug)]
+pub(crate) struct WhichBackup {
+    /// A backup from `backup ls`, or the last one up to this time; default: the newest
+    #[arg(long, value_name = "WHEN")]
+    pub(crate) at: Option<String>,
+}
+
 #[derive(Args, Debug)]
 pub(crate) struct BackupAdd {
     /// A name for the job
@@ -145,8 +163,6 @@ pub(crate) struct BackupAdd {
 
 #[derive(Args, Debug)]
 pub(crate) struct BackupSet {
-    /// The job
-    pub(crate) name: String,
     #[command(flatten)]
     pub(crate) options: BackupOptions,
     /// For an S3 target: a file with new credentials
@@ -155,9 +171,8 @@ pub(crate) struct BackupSet {
     /// For an S3 target: trust the certificates in this file from now on
     #[arg(long, value_name = "FILE", requires = "credentials")]
     pub(crate) ca: Option<PathBuf>,
-    /// The data folder of `gossamer up` on this machine
-    #[arg(long, value_name = "DIR")]
-    pub(crate) dir: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) job: BackupJob,
 }
 
 /// A value of an option that can be turned off.
@@ -210,9 +225,8 @@ pub(crate) struct BackupGet {
     pub(crate) name: String,
     /// Where to write it
     pub(crate) out: PathBuf,
-    /// A backup from `backup ls`, or the last one up to this time; default: the newest
-    #[arg(long, value_name = "WHEN")]
-    pub(crate) at: Option<String>,
+    #[command(flatten)]
+    pub(crate) which: WhichBackup,
     #[command(flatten)]
     pub(crate) access: BackupAccess,
     #[command(flatten)]
@@ -227,9 +241,8 @@ pub(crate) struct BackupPut {
     pub(crate) name: String,
     /// Its name in the cluster; default: the same
     pub(crate) to: Option<String>,
-    /// A backup from `backup ls`, or the last one up to this time; default: the newest
-    #[arg(long, value_name = "WHEN")]
-    pub(crate) at: Option<String>,
+    #[command(flatten)]
+    pub(crate) which: WhichBackup,
     /// Also replace files that have changed since the backup
     #[arg(long)]
     pub(crate) replace: bool,
@@ -250,9 +263,8 @@ pub(crate) struct BackupPut {
 pub(crate) struct BackupRestore {
     /// A folder, or the URL of an S3 target
     pub(crate) target: String,
-    /// A backup from `backup ls`, or the last one up to this time; default: the newest
-    #[arg(long, value_name = "WHEN")]
-    pub(crate) at: Option<String>,
+    #[command(flatten)]
+    pub(crate) which: WhichBackup,
     /// A further disk for large files, as for `gossamer up`
     #[arg(long, value_name = "PATH")]
     pub(crate) disk: Vec<PathBuf>,

@@ -34,7 +34,7 @@ use gossamer_proto::address;
 use crate::epilogue::Epilogue;
 
 pub(crate) use backup::{
-    BackupAccess, BackupAction, BackupAdd, BackupGet, BackupPut, BackupRestore, BackupSet,
+    BackupAccess, BackupAction, BackupAdd, BackupGet, BackupJob, BackupPut, BackupRestore, BackupSet,
 };
 pub(crate) use cluster::{
     Bench, Config, ConfigAction, Discover, Doctor, Grants, Key, KeyAction, Login, Nodes, Ping, Recover,

@@ -37,7 +37,7 @@ pub(super) fn message(command: &Command) -> &'static str {
             BackupAction::Put(_) => {
                 "interrupted; the folder may be a mixture; run the same command again for the rest"
             }
-            BackupAction::Refill { .. } => PARTLY_DONE,
+            BackupAction::Refill(_) => PARTLY_DONE,
             _ => "interrupted",
         },
         Command::Bench(_) => "interrupted; `gossamer rm -r bench/` removes what was stored",

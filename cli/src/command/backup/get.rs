@@ -33,7 +33,7 @@ pub(super) async fn run(common: &Common, get: BackupGet) -> Result<(), Failure> 
     }
     let (copier, mut failures) = (Copier::new(common, &get.choice)?, Failures::default());
     let target = Opened::typed(common, &get.target, &get.access).await?;
-    let selection = Selection::read(common, target, get.at.as_deref(), &get.name).await?;
+    let selection = Selection::read(common, target, get.which.at.as_deref(), &get.name).await?;
     selection.gap().into_iter().for_each(|gap| failures.add(gap));
     let Selection { reader, manifest, scope, mut records, .. } = selection;
     let (pair, entries) = match &scope {

@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use gossamer_backup::Key;
 use gossamer_backup::target::Location;
@@ -11,17 +11,13 @@ use gossamer_machine::backup::Job;
 use gossamer_machine::folders::resolved;
 
 use super::opened::{bad_file, data_folders, no_own_job, own_job, read_key};
-use crate::args::{BackupAccess, Common};
+use crate::args::{BackupJob, Common};
 use crate::failure::{Failure, REFUSED, USAGE};
 use crate::show::{self, tell};
 
-pub(super) fn run(
-    common: &Common,
-    name: &str,
-    file: Option<&Path>,
-    dir: Option<PathBuf>,
-) -> Result<(), Failure> {
-    let access = BackupAccess { dir, ..BackupAccess::default() };
+pub(super) fn run(common: &Common, job: &BackupJob, file: Option<&Path>) -> Result<(), Failure> {
+    let name = job.name.as_str();
+    let access = job.to_access();
     let (job, file) = (own_job(common, name, &access)?, file.filter(|file| *file != "-"));
     let mut keys = Vec::from_iter(job.as_ref().map(|job| job.key.clone()));
     for dir in data_folders(common, &access)? {

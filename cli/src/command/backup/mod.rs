@@ -34,21 +34,21 @@ pub(super) async fn run(common: &Common, action: BackupAction) -> Result<(), Fai
     match action {
         BackupAction::Add(add) => Box::pin(add::run(common, add)).await,
         BackupAction::Set(set) => Box::pin(set::run(common, set)).await,
-        BackupAction::Key { name, key_file, dir } => key::run(common, &name, key_file.as_deref(), dir),
-        BackupAction::Prune { name, dry_run, dir } => {
+        BackupAction::Key { job, key_file } => key::run(common, &job, key_file.as_deref()),
+        BackupAction::Prune { job, dry_run } => {
             let mode = if dry_run { prune::Mode::List } else { prune::Mode::Remove };
-            Box::pin(prune::run(common, &name, mode, dir)).await
+            Box::pin(prune::run(common, &job, mode)).await
         }
         BackupAction::Run { name } => Box::pin(jobs::run(common, name)).await,
         BackupAction::Ls { target: None, access } => Box::pin(jobs::list(common, &access)).await,
         BackupAction::Ls { target: Some(target), access } => {
             Box::pin(inspect::list(common, &target, &access)).await
         }
-        BackupAction::Check { target, access } => Box::pin(inspect::check(common, &target, &access)).await,
+        BackupAction::Check(it) => Box::pin(inspect::check(common, &it.target, &it.access)).await,
         BackupAction::Rm { name } => Box::pin(jobs::remove(common, &name)).await,
         BackupAction::Get(get) => Box::pin(get::run(common, get)).await,
         BackupAction::Put(put) => Box::pin(put::run(common, put)).await,
-        BackupAction::Refill { target, access } => Box::pin(refill::run(common, &target, &access)).await,
+        BackupAction::Refill(it) => Box::pin(refill::run(common, &it.target, &it.access)).await,
         BackupAction::Restore(restore) => Box::pin(restore::run(common, restore)).await,
         BackupAction::Resume => Box::pin(jobs::resume(common)).await,
     }

@@ -1,7 +1,5 @@
 //! `gossamer backup prune`: removes what a job no longer keeps, without making a backup. It needs no cluster.
 
-use std::path::PathBuf;
-
 use gossamer_backup::format::{BackupId, Owner};
 use gossamer_backup::save::Pruning;
 use gossamer_machine::backup::JobLock;
@@ -10,7 +8,7 @@ use serde::Serialize;
 
 use super::opened::{Opened, find_own_job, no_own_job};
 use super::policy::count_backups;
-use crate::args::{BackupAccess, Common};
+use crate::args::{BackupJob, Common};
 use crate::failure::{Failure, REFUSED};
 use crate::show::{self, size, tell};
 
@@ -31,13 +29,9 @@ struct Pruned<'a> {
     freed_bytes: Option<u64>,
 }
 
-pub(super) async fn run(
-    common: &Common,
-    name: &str,
-    mode: Mode,
-    dir: Option<PathBuf>,
-) -> Result<(), Failure> {
-    let access = BackupAccess { dir, ..BackupAccess::default() };
+pub(super) async fn run(common: &Common, job: &BackupJob, mode: Mode) -> Result<(), Failure> {
+    let name = job.name.as_str();
+    let access = job.to_access();
     let find_job = || find_own_job(common, name, &access)?.ok_or_else(|| no_own_job(name));
     let dir = find_job()?.0;
     let busy = || Failure::new(REFUSED, format!("a run of {name} is under way, and prunes when it ends"));

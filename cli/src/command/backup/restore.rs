@@ -35,7 +35,7 @@ pub(super) async fn run(common: &Common, args: BackupRestore) -> Result<(), Fail
     let (began, dir) = (Instant::now(), here::data_folder(args.access.dir.clone())?);
     let disks = args.disk.iter().map(here::disk_path).collect::<Result<_, _>>()?;
     let (opened, repository) = Opened::typed(common, &args.target, &args.access).await?;
-    let (manifest, repository) = opened.choose(repository, args.at.as_deref()).await?;
+    let (manifest, repository) = opened.choose(repository, args.which.at.as_deref()).await?;
     let reserve_bytes = args.reserve.map(|mebibytes| mebibytes.saturating_mul(1 << 20));
     let restore = Restore {
         dir: dir.clone(),

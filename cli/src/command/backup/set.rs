@@ -24,8 +24,9 @@ struct Changed<'a> {
 }
 
 pub(super) async fn run(common: &Common, set: BackupSet) -> Result<(), Failure> {
-    let BackupSet { name, options, credentials, ca, dir } = set;
-    let access = BackupAccess { key_file: None, credentials, ca, dir };
+    let BackupSet { job, options, credentials, ca } = set;
+    let access = BackupAccess { credentials, ca, ..job.to_access() };
+    let name = job.name;
     let change = options.policy_change().map_err(|why| Failure::new(USAGE, why))?;
     let (dir, former) = find_own_job(common, &name, &access)?.ok_or_else(|| no_own_job(&name))?;
     let cluster = whereabouts::cluster_of_folder(common, Some(&dir)).await?;

@@ -76,7 +76,7 @@ pub(super) async fn run(common: &Common, put: BackupPut) -> Result<(), Failure> 
     };
     let target = Opened::typed(common, &put.target, &put.access).await?;
     let client = client(common).await?;
-    let selection = Selection::read(common, target, put.at.as_deref(), &put.name).await?;
+    let selection = Selection::read(common, target, put.which.at.as_deref(), &put.name).await?;
     let mut failures = Failures::default();
     match selection.gap() {
         Some(gap) if reach == Reach::Exact => {
