@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use crate::certificate::Root;
-use crate::setting::{OFF, ON, PLAIN_LAN, TLS_LAN, TextSetting};
+use crate::setting::{DefaultText, ON, PLAIN_LAN, TLS_LAN, TextSetting};
 use crate::{address, domain, typed};
 
 /// Which clients on other machines are served.
@@ -38,15 +38,14 @@ impl Settings {
         self.set.get(&setting).map_or_else(|| self.default_of(setting), String::as_str)
     }
 
-    /// The value while none is set. Empty for settings that have nothing to do with exposure.
+    /// The value while none is set.
     pub fn default_of(&self, setting: TextSetting) -> &str {
-        match (setting, self.is_open_by_default) {
-            (TextSetting::Lan, true) => TLS_LAN,
-            (TextSetting::S3 | TextSetting::Mdns, true)
-            | (TextSetting::Mqtt | TextSetting::S3PublicAcls, _) => ON,
-            (TextSetting::Lan | TextSetting::S3 | TextSetting::Mdns, false) => OFF,
-            (TextSetting::Names, _) => &self.default_name,
-            _ => "",
+        match setting.entry().value.default {
+            DefaultText::Empty => "",
+            DefaultText::Always(text) => text,
+            DefaultText::ByAge { new, .. } if self.is_open_by_default => new,
+            DefaultText::ByAge { upgraded, .. } => upgraded,
+            DefaultText::ClusterName => &self.default_name,
         }
     }
 

@@ -264,9 +264,6 @@ pub const SEAL_PAUSE: Duration = Duration::from_millis(200);
 
 /// Number of voters that the cluster grows to.
 pub const VOTER_TARGET: usize = 5;
-/// A voter that has not answered its leader for this long is replaced, if a replica is ready. This is far longer than a restart of the
-/// process. A voter that comes back later becomes a replica.
-pub const VOTER_SILENCE: Duration = Duration::from_secs(300);
 
 /// How long a cluster must have had no leader before its members and queue servers follow a recovery. Elections take a second or two, also
 /// after a restart of all machines.
@@ -275,12 +272,6 @@ pub const LEADERLESS: Duration = Duration::from_secs(10);
 pub const VOTERS_KNOWN: usize = 64;
 /// How often the last confirmed entries of the voters are written. Votes are written at once.
 pub const VOTERS_WRITTEN: Duration = Duration::from_secs(10);
-
-/// How often a node begins to re-read everything that it holds. Bad sectors are rare, and a second one on another node before the first is
-/// found is rarer still.
-pub const SCRUB_EVERY: Duration = Duration::from_secs(7 * 24 * 3600);
-/// How fast a node re-reads what it holds, in bytes per second: a tenth of what an old disk can do.
-pub const SCRUB_RATE: u64 = 20 << 20;
 
 /// Port of discovery's broadcasts.
 pub const DISCOVERY_PORT: u16 = 8888;

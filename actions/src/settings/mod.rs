@@ -5,7 +5,7 @@ mod number;
 mod text;
 
 pub use describe::{FormField, Row};
-use gossamer_proto::setting::{Setting, TextSetting};
+use gossamer_proto::setting::{Form, Setting, TextSetting};
 pub use number::{parse_number, shown};
 pub use text::{parse_text, read_registry_key};
 
@@ -25,9 +25,9 @@ impl Change {
     pub fn parse(key: &str, value: &str) -> Result<Change, Error> {
         let is_default = value.trim().is_empty();
         if let Some(setting) = TextSetting::of_key(key) {
-            if setting == TextSetting::RegistryKey && !is_default {
+            if setting.entry().value.form == Form::KeyFile && !is_default {
                 // A browser must not name files of this machine.
-                return Err(usage("this key is read from a file: gossamer config set registry-key FILE"));
+                return Err(usage(format!("this key is read from a file: gossamer config set {key} FILE")));
             }
             return Ok(Change::Text(setting, parse_text(setting, value)?));
         }

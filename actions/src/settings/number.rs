@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use gossamer_proto::setting::{Setting, SettingError};
+use gossamer_proto::setting::{Allowed, Setting, Unit, join_choices};
 use gossamer_proto::typed;
 
 use crate::text::{number, size};
 use crate::{Error, usage};
 
-/// The value of `copies` with which every node has every file.
-const ALL_COPIES: &str = "all";
+/// How 0 is written in [`Unit::CountOrAll`].
+const ALL: &str = "all";
 
 /// Reads a value as people type it, and checks it.
 pub fn parse_number(setting: Setting, value: &str) -> Result<u64, Error> {
@@ -20,38 +20,34 @@ pub fn parse_number(setting: Setting, value: &str) -> Result<u64, Error> {
 }
 
 fn parsed(setting: Setting, value: &str) -> Result<u64, String> {
-    match setting {
-        Setting::Voters => {
-            typed::plain(value).parse().map_err(|_| "not a number; write 1, 3, 5 or 7".to_owned())
+    let declared = &setting.entry().value;
+    let plain = typed::plain(value);
+    match declared.unit {
+        Unit::Count => plain.parse().map_err(|_| match declared.allowed {
+            Allowed::OneOf(choices) => format!("not a number; write {}", join_choices(choices)),
+            Allowed::AtLeast(_) | Allowed::AtMost(_) => "not a whole number".to_owned(),
+        }),
+        Unit::CountOrAll if plain == ALL => Ok(0),
+        Unit::CountOrAll => {
+            plain.parse().ok().filter(|count| *count > 0).ok_or_else(|| declared.refusal.to_owned())
         }
-        Setting::Copies => parse_copies(value),
-        Setting::KeepRows => typed::plain(value).parse().map_err(|_| "not a whole number".to_owned()),
-        Setting::ScrubRate => number::size(typed::bare(value).trim_end_matches("/s")),
-        Setting::Keep | Setting::ComplianceMax => number::retention_ms(value),
-        Setting::ReplaceAfter | Setting::ScrubEvery | Setting::RebuildAfter => {
+        Unit::Rate => number::size(typed::bare(value).trim_end_matches("/s")),
+        Unit::Retention => number::retention_ms(value),
+        Unit::Duration => {
             u64::try_from(number::duration(value)?.as_millis()).map_err(|_| "this is too long".to_owned())
         }
     }
 }
 
-/// Reads a value of the setting `copies`.
-fn parse_copies(value: &str) -> Result<u64, String> {
-    let value = typed::plain(value);
-    if value == ALL_COPIES {
-        return Ok(0);
-    }
-    value.parse().ok().filter(|copies| *copies > 0).ok_or_else(|| SettingError::Copies.to_string())
-}
-
 /// A value with its unit, as `config set` takes it.
 pub fn shown(setting: Setting, value: u64) -> String {
-    match setting {
-        Setting::Copies if value == 0 => ALL_COPIES.to_owned(),
-        Setting::Voters | Setting::KeepRows | Setting::Copies => value.to_string(),
+    match setting.entry().value.unit {
+        Unit::CountOrAll if value == 0 => ALL.to_owned(),
+        Unit::Count | Unit::CountOrAll => value.to_string(),
         // Without a space, so that it can be typed as it is shown.
-        Setting::ScrubRate => size::typed(value),
-        Setting::Keep | Setting::ComplianceMax => size::retention(value),
-        Setting::ReplaceAfter | Setting::ScrubEvery | Setting::RebuildAfter => {
+        Unit::Rate => size::typed(value),
+        Unit::Retention => size::retention(value),
+        Unit::Duration => {
             humantime::format_duration(Duration::from_millis(value)).to_string().replace(' ', "")
         }
     }

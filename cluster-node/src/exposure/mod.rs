@@ -79,9 +79,8 @@ impl Reader {
     }
 
     pub(crate) fn settings(&self) -> Settings {
-        let is_public =
-            |setting: &TextSetting| !matches!(setting, TextSetting::Registry | TextSetting::RegistryKey);
-        let texts = TextSetting::ALL.into_iter().filter(is_public).map(|it| (it, self.catalogue.text(it)));
+        let texts =
+            TextSetting::ALL.into_iter().filter(|it| it.is_public()).map(|it| (it, self.catalogue.text(it)));
         Settings {
             set: texts.filter(|(_, text)| !text.is_empty()).collect(),
             default_name: self.default_name.clone(),

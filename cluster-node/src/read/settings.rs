@@ -1,7 +1,7 @@
 //! Reads the settings and the root certificates of the cluster.
 
 use gossamer_proto::exposure::Settings;
-use gossamer_proto::setting::{Setting, TextSetting};
+use gossamer_proto::setting::{Secrecy, Setting, TextSetting};
 use gossamer_proto::v1::{self, outcome};
 use gossamer_registry::without_password;
 
@@ -20,24 +20,10 @@ pub(super) fn settings(catalogue: &Catalogue, in_effect: &Settings) -> Answer {
     let text = |setting: TextSetting| {
         let text = catalogue.text(setting);
         let set = !text.is_empty();
-        let text = match setting {
-            TextSetting::Chunks
-            | TextSetting::HookTargets
-            | TextSetting::Relays
-            | TextSetting::Topics
-            | TextSetting::S3Domains => text,
-            TextSetting::Lan
-            | TextSetting::S3
-            | TextSetting::Mqtt
-            | TextSetting::Mdns
-            | TextSetting::Names
-            | TextSetting::Address
-            | TextSetting::Proxies
-            | TextSetting::S3Origins
-            | TextSetting::S3PublicAcls
-            | TextSetting::PublicUrl => in_effect.get(setting).to_owned(),
-            TextSetting::Registry => without_password(&text),
-            TextSetting::RegistryKey => String::new(),
+        let text = match setting.entry().value.secrecy {
+            Secrecy::Public => in_effect.get(setting).to_owned(),
+            Secrecy::Password => without_password(&text),
+            Secrecy::Secret => String::new(),
         };
         v1::SettingValue { key: setting.key().to_owned(), value: 0, set, text }
     };

@@ -3,11 +3,21 @@
 import { ask } from './api.js';
 import { el } from './elements.js';
 
+/** @typedef {{name: string, group: string, value: string, default: string, help: string, values?: string[]}} Setting */
+
+/** @param {HTMLElement} main */
 export function show(main) {
-  const list = el('ul.lines.settings', {}, el('li', {}, 'Reading …'));
+  const groups = el('div.settings', {}, el('p', {}, 'Reading …'));
   main.append(el('section', { 'aria-labelledby': 'settings' }, el('h2', { id: 'settings' }, 'Settings'),
-    el('p.soft', {}, 'They hold for every machine of the cluster.'), list));
-  ask('GET', '/api/settings').then((all) => list.replaceChildren(...all.map(setting)), (problem) => list.replaceChildren(el('li.error', { role: 'alert' }, problem.message)));
+    el('p.soft', {}, 'They hold for every machine of the cluster.'), groups));
+  ask('GET', '/api/settings').then((all) => groups.replaceChildren(...showGroups(all)), (problem) => groups.replaceChildren(el('p.error', { role: 'alert' }, problem.message)));
+}
+
+/** @param {Setting[]} all */
+function showGroups(all) {
+  const titles = [...new Set(all.map(({ group }) => group))];
+  const sorted = [...all].sort((one, other) => one.name.localeCompare(other.name));
+  return titles.flatMap((title) => [el('h3', {}, title), el('ul.lines', {}, sorted.filter(({ group }) => group === title).map(setting))]);
 }
 
 function setting({ name, value, default: usual, help, values }) {

@@ -2,7 +2,6 @@
 
 use gossamer_actions::settings::{Change, FormField};
 use gossamer_proto::channel::Body;
-use gossamer_proto::setting::TextSetting;
 use hyper::{Response, StatusCode};
 use serde::Deserialize;
 
@@ -22,14 +21,8 @@ impl Page {
     pub(crate) async fn settings(&self, session: &Session) -> Result<Response<Body>, Refusal> {
         session.check_owner()?;
         let settings = session.client.settings().await?;
-        let mut shown: Vec<FormField> = settings.into_iter().map(FormField::of).collect();
-        // Some defaults depend on the cluster.
-        for setting in shown.iter_mut().filter(|setting| setting.default.is_empty()) {
-            if let Some(text) = TextSetting::of_key(&setting.name) {
-                self.exposure.borrow().settings.default_of(text).clone_into(&mut setting.default);
-            }
-        }
-        Ok(json(&shown))
+        let describe = |info| FormField::of(info, &self.exposure.borrow().settings);
+        Ok(json(&settings.into_iter().map(describe).collect::<Vec<_>>()))
     }
 
     /// `PUT /api/settings/NAME`.

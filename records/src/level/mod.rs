@@ -17,8 +17,7 @@ mod view;
 mod wish;
 
 use crate::limits::{HASHES_INLINE, INLINE_BYTES, NAME_BYTES};
-use crate::setting::{self, Setting, TextSetting};
-use crate::{history, name};
+use crate::{name, setting};
 pub use view::{FIELDS, Field, allows, view};
 pub(crate) use view::{Part, parts};
 pub use wish::{KEY, Wish};
@@ -137,70 +136,14 @@ const FIRST_RULES: Rules = Rules {
     hashes_inline: 1024,
     sweep_rows: 64,
     names: name::Rules { name_bytes: 1024, bucket_bytes: 3..=63, are_internal: false },
-    settings: setting::Rules {
-        numbers: &[
-            (Setting::Voters, 1..=7),
-            (Setting::ReplaceAfter, 1000..=u64::MAX),
-            (Setting::ScrubEvery, 1000..=u64::MAX),
-            (Setting::ScrubRate, 1 << 20..=u64::MAX),
-        ],
-        texts: &[TextSetting::Registry, TextSetting::RegistryKey],
-        text_bytes: 1024,
-    },
+    settings: setting::Rules { level: 1, text_bytes: 1024 },
 };
 
-/// The rules of the second level, which has three more settings and internal names.
+/// The rules of the second level, which has more settings and internal names.
 const SECOND_RULES: Rules = Rules {
     names: name::Rules { name_bytes: 1024, bucket_bytes: 3..=63, are_internal: true },
-    settings: setting::Rules {
-        texts: &[
-            TextSetting::Chunks,
-            TextSetting::HookTargets,
-            TextSetting::Registry,
-            TextSetting::RegistryKey,
-            TextSetting::Topics,
-        ],
-        ..FIRST_RULES.settings
-    },
+    settings: setting::Rules { level: 2, ..FIRST_RULES.settings },
     ..FIRST_RULES
-};
-
-/// The rules of the third level, which has more settings.
-const THIRD_RULES: Rules = Rules {
-    settings: setting::Rules {
-        numbers: &[
-            (Setting::Voters, 1..=7),
-            (Setting::ReplaceAfter, 1000..=u64::MAX),
-            (Setting::ScrubEvery, 1000..=u64::MAX),
-            (Setting::ScrubRate, 1 << 20..=u64::MAX),
-            (Setting::Keep, 0..=history::MAX_KEEP_MS),
-            (Setting::KeepRows, 1000..=u64::MAX),
-            (Setting::ComplianceMax, 0..=100 * history::YEAR_MS),
-            (Setting::Copies, 0..=7),
-            (Setting::RebuildAfter, 1000..=u64::MAX),
-        ],
-        texts: &[
-            TextSetting::Chunks,
-            TextSetting::HookTargets,
-            TextSetting::Registry,
-            TextSetting::RegistryKey,
-            TextSetting::Relays,
-            TextSetting::Topics,
-            TextSetting::S3Domains,
-            TextSetting::Lan,
-            TextSetting::S3,
-            TextSetting::Mqtt,
-            TextSetting::Mdns,
-            TextSetting::Names,
-            TextSetting::Address,
-            TextSetting::Proxies,
-            TextSetting::PublicUrl,
-            TextSetting::S3Origins,
-            TextSetting::S3PublicAcls,
-        ],
-        ..SECOND_RULES.settings
-    },
-    ..SECOND_RULES
 };
 
 /// All levels, in order.
@@ -325,7 +268,7 @@ pub const LEVELS: &[Level] = &[
         ],
         outcomes: &[10, 11, 12, 13, 14, 50],
         rows: b"bdeilnqwxyz",
-        rules: THIRD_RULES,
+        rules: Rules { settings: setting::Rules { level: 3, ..SECOND_RULES.settings }, ..SECOND_RULES },
     },
     Level {
         number: 4,
@@ -347,7 +290,7 @@ pub const LEVELS: &[Level] = &[
         ],
         outcomes: &[],
         rows: b"",
-        rules: THIRD_RULES,
+        rules: Rules { settings: setting::Rules { level: 4, ..SECOND_RULES.settings }, ..SECOND_RULES },
     },
 ];
 
@@ -391,6 +334,7 @@ mod tests {
     #[test]
     fn whole() {
         assert!(LEVELS.iter().map(|level| level.number).eq(FIRST..FIRST + LEVELS.len() as u32));
+        assert!(LEVELS.iter().all(|level| level.rules.settings.level == level.number));
         let mut listed = Vec::new();
         for (message, numbers) in LEVELS.iter().flat_map(|level| level.fields) {
             listed.extend(numbers.iter().map(|number| (*message, *number)));

@@ -1,209 +1,126 @@
 //! Settings of the whole cluster. They are kept in the catalogue and are the same for every node.
+//!
+//! # Layout
+//! - `table.rs`: one entry for each setting; `entry.rs`: what an entry consists of
+//! - this file: which values a level accepts
 
-mod text;
+mod entry;
+mod table;
 
-use std::ops::RangeInclusive;
+use std::fmt;
 
-pub use text::{
-    ENCRYPTED_CHUNKS, KEYS_FOR_TOPICS, OFF, ON, OPEN_TOPICS, PLAIN_CHUNKS, PLAIN_LAN, TLS_LAN, TextSetting,
-};
+pub use entry::{Allowed, DefaultText, Entry, Form, Number, Secrecy, Text, Unit};
+pub use table::{Setting, TextSetting};
 
-use crate::{history, level, limits};
+use crate::level;
 
-/// The settings that are numbers.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Setting {
-    /// Number of voters that the cluster grows or shrinks to.
-    Voters,
-    /// How long a voter may be silent before a replica takes its place, in milliseconds.
-    ReplaceAfter,
-    /// How often each node begins to re-read everything that it holds, in milliseconds.
-    ScrubEvery,
-    /// How fast each node re-reads what it holds, in bytes per second.
-    ScrubRate,
-    /// How long undo retains a record, in milliseconds, unless its bucket says otherwise. In upgraded clusters the default is 0.
-    Keep,
-    /// Maximum number of catalogue rows for undo: three for each old record, and one for each MiB of it.
-    KeepRows,
-    /// Longest compliance retention, in milliseconds.
-    ComplianceMax,
-    /// On how many machines the content of large files is stored. 0 stands for all.
-    Copies,
-    /// How long a node may be silent before others get its shards, in milliseconds.
-    RebuildAfter,
-}
+/// The value of [`TextSetting::Chunks`] while none is set.
+pub const ENCRYPTED_CHUNKS: &str = "encrypted";
+/// The value of [`TextSetting::Chunks`] for unencrypted transfer.
+pub const PLAIN_CHUNKS: &str = "plain";
+
+/// The value of [`TextSetting::Topics`] while none is set.
+pub const KEYS_FOR_TOPICS: &str = "keys";
+/// The value of [`TextSetting::Topics`] that opens topics to clients without a key.
+pub const OPEN_TOPICS: &str = "open";
+
+/// The value that switches something on.
+pub const ON: &str = "on";
+/// The value that switches something off.
+pub const OFF: &str = "off";
+/// The value of [`TextSetting::Lan`] that admits other machines with TLS.
+pub const TLS_LAN: &str = "tls";
+/// The value of [`TextSetting::Lan`] that admits other machines with and without TLS.
+pub const PLAIN_LAN: &str = "plain";
 
 /// Why a setting cannot have a value.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SettingError {
     /// There is no such setting.
-    #[error("there is no setting {0:?}; there are: {known}", known = known())]
+    #[error("there is no setting {0:?}; there are: {known}", known = list_keys().join(", "))]
     Unknown(String),
-    /// The number of voters is even.
-    #[error(
-        "{0} voters: the number must be odd (1, 3, 5 or 7), because a majority of an even number survives no more \
-         failures than one of the odd number below it, and has to wait for one more answer"
-    )]
-    Even(u64),
-    /// The number of voters is not one of those allowed.
-    #[error("{0} voters: the number must be 1, 3, 5 or 7")]
-    Voters(u64),
-    /// The time is so short that a voter would be replaced when it is only busy.
-    #[error("replace-after must be at least 1s, or voters that are only busy would be replaced")]
-    TooSoon,
-    /// The interval is so short that nodes would do nothing but scrub.
-    #[error("scrub-every must be at least 1s, or nodes would do nothing else")]
-    TooOften,
+    /// This setting does not allow the number.
+    #[error("{}", .0.entry().value.refusal)]
+    Number(Setting),
+    /// The text is none of these words.
+    #[error("this is {}{}", if .0.len() == 2 { "either " } else { "" }, join_choices(.0))]
+    Choice(&'static [&'static str]),
     /// The text is not valid for this setting.
     #[error("this is not a valid value of the setting")]
     Text,
     /// The text has more than this many bytes.
     #[error("this is too long: at most {0} bytes are allowed")]
     TooLong(usize),
-    /// The value is not one of those for `chunks`.
-    #[error("this is either {ENCRYPTED_CHUNKS} or {PLAIN_CHUNKS}")]
-    Chunks,
-    /// The value is not one of those for `topics`.
-    #[error("this is either {KEYS_FOR_TOPICS} or {OPEN_TOPICS}")]
-    Topics,
-    /// The value is not one of those for `lan`.
-    #[error("this is {OFF}, {TLS_LAN} or {PLAIN_LAN}")]
-    Lan,
-    /// The value is not one of those for a switch.
-    #[error("this is either {ON} or {OFF}")]
-    Switch,
-    /// The rate is so low that a pass would never end.
-    #[error("scrub-rate must be at least 1MiB, or a large disk would take weeks")]
-    TooSlow,
-    /// Undo cannot reach back that far.
-    #[error("keep is at most 90d; a snapshot or S3 versioning retains files for longer")]
-    KeepTooLong,
-    /// The limit would leave hardly anything to undo.
-    #[error("keep-rows must be at least 1000; `gossamer config set keep 0` turns undo off")]
-    TooFewRows,
-    /// The limit would catch no mistyped date.
-    #[error("compliance-max is at most 100 years")]
-    ComplianceTooLong,
-    /// The number of copies is not one of those allowed.
-    #[error("copies is a number from 2 to 7, or all")]
-    Copies,
-    /// The time is so short that a node would lose its shards when it is only busy.
-    #[error("rebuild-after must be at least 1s, or the files of nodes that are only busy would be moved")]
-    RebuildTooSoon,
 }
 
-/// The names of all settings, for error messages.
-fn known() -> String {
-    let texts = TextSetting::ALL.map(TextSetting::key);
-    Setting::ALL.map(Setting::key).iter().chain(&texts).copied().collect::<Vec<_>>().join(", ")
+fn list_keys() -> Vec<&'static str> {
+    Setting::ALL.map(Setting::key).into_iter().chain(TextSetting::ALL.map(TextSetting::key)).collect()
 }
 
-/// Which settings there are at a [`level`](crate::level), and which values they may have.
-#[derive(Debug)]
+/// Writes choices for a message: `1, 3 or 5`.
+pub fn join_choices(choices: &[impl ToString]) -> String {
+    let mut words: Vec<String> = choices.iter().map(ToString::to_string).collect();
+    let last = words.pop().unwrap_or_default();
+    format!("{} or {last}", words.join(", "))
+}
+
+/// Which settings there are at a [`level`], and which values they may have.
 pub struct Rules {
-    /// The settings that are numbers, with their lowest and highest value.
-    pub numbers: &'static [(Setting, RangeInclusive<u64>)],
-    /// The settings that are texts.
-    pub texts: &'static [TextSetting],
+    /// The settings of this level and of earlier ones exist.
+    pub(crate) level: u32,
     /// Longest text in bytes.
-    pub text_bytes: usize,
+    pub(crate) text_bytes: usize,
 }
 
 impl Rules {
+    /// The settings that are numbers.
+    pub fn numbers(&self) -> impl Iterator<Item = Setting> {
+        Setting::ALL.into_iter().filter(|setting| setting.entry().level <= self.level)
+    }
+
+    fn texts(&self) -> impl Iterator<Item = TextSetting> {
+        TextSetting::ALL.into_iter().filter(|setting| setting.entry().level <= self.level)
+    }
+
     /// Refuses a value that the setting cannot have.
     pub fn check(&self, setting: Setting, value: u64) -> Result<(), SettingError> {
-        let known = self.numbers.iter().find(|(known, _)| *known == setting);
-        let (_, range) = known.ok_or_else(|| SettingError::Unknown(setting.key().to_owned()))?;
-        let is_in_range = range.contains(&value);
-        match setting {
-            Setting::Voters if is_in_range && value.is_multiple_of(2) => Err(SettingError::Even(value)),
-            Setting::Copies if value == 1 => Err(SettingError::Copies),
-            _ if is_in_range => Ok(()),
-            Setting::Voters => Err(SettingError::Voters(value)),
-            Setting::ReplaceAfter => Err(SettingError::TooSoon),
-            Setting::ScrubEvery => Err(SettingError::TooOften),
-            Setting::ScrubRate => Err(SettingError::TooSlow),
-            Setting::Keep => Err(SettingError::KeepTooLong),
-            Setting::KeepRows => Err(SettingError::TooFewRows),
-            Setting::ComplianceMax => Err(SettingError::ComplianceTooLong),
-            Setting::Copies => Err(SettingError::Copies),
-            Setting::RebuildAfter => Err(SettingError::RebuildTooSoon),
+        let entry = setting.entry();
+        if entry.level > self.level {
+            return Err(SettingError::Unknown(entry.key.to_owned()));
         }
+        if entry.value.allowed.contains(value) { Ok(()) } else { Err(SettingError::Number(setting)) }
     }
 
     /// Refuses a text that the setting cannot have.
     pub fn check_text(&self, setting: TextSetting, text: &str) -> Result<(), SettingError> {
-        let is_allowed = match setting {
-            _ if !self.texts.contains(&setting) => false,
-            TextSetting::Chunks => match text {
-                "" | ENCRYPTED_CHUNKS | PLAIN_CHUNKS => true,
-                _ => return Err(SettingError::Chunks),
-            },
-            TextSetting::Topics => match text {
-                "" | KEYS_FOR_TOPICS | OPEN_TOPICS => true,
-                _ => return Err(SettingError::Topics),
-            },
-            TextSetting::Lan => match text {
-                "" | OFF | TLS_LAN | PLAIN_LAN => true,
-                _ => return Err(SettingError::Lan),
-            },
-            TextSetting::S3 | TextSetting::Mqtt | TextSetting::Mdns | TextSetting::S3PublicAcls => match text
-            {
-                "" | ON | OFF => true,
-                _ => return Err(SettingError::Switch),
-            },
-            // Whether these are networks or names depends on the standard library, which nodes need not have in the same version.
-            TextSetting::HookTargets
-            | TextSetting::Registry
-            | TextSetting::Relays
-            | TextSetting::S3Domains
-            | TextSetting::S3Origins
-            | TextSetting::Names
-            | TextSetting::Address
-            | TextSetting::Proxies
-            | TextSetting::PublicUrl => {
-                if text.len() > self.text_bytes {
-                    return Err(SettingError::TooLong(self.text_bytes));
-                }
-                !text.contains(char::is_control)
-            }
-            TextSetting::RegistryKey => {
-                text.is_empty() || (text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit()))
-            }
+        let entry = setting.entry();
+        let is_allowed = match entry.value.form {
+            _ if entry.level > self.level => false,
+            _ if text.is_empty() => true,
+            Form::Choice(words) if words.contains(&text) => true,
+            Form::Choice(words) => return Err(SettingError::Choice(words)),
+            Form::KeyFile => text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit()),
+            // Whether a text is a network or a name depends on the standard library, which nodes need not have in the same version.
+            _ if text.len() > self.text_bytes => return Err(SettingError::TooLong(self.text_bytes)),
+            _ => !text.contains(char::is_control),
         };
         if is_allowed { Ok(()) } else { Err(SettingError::Text) }
     }
 }
 
-impl Setting {
-    /// All settings, in the order in which they are shown.
-    pub const ALL: [Setting; 9] = [
-        Setting::Voters,
-        Setting::ReplaceAfter,
-        Setting::ScrubEvery,
-        Setting::ScrubRate,
-        Setting::Keep,
-        Setting::KeepRows,
-        Setting::ComplianceMax,
-        Setting::Copies,
-        Setting::RebuildAfter,
-    ];
-
-    /// The name in commands and messages.
-    pub fn key(self) -> &'static str {
-        match self {
-            Setting::Voters => "voters",
-            Setting::ReplaceAfter => "replace-after",
-            Setting::ScrubEvery => "scrub-every",
-            Setting::ScrubRate => "scrub-rate",
-            Setting::Keep => "keep",
-            Setting::KeepRows => "keep-rows",
-            Setting::ComplianceMax => "compliance-max",
-            Setting::Copies => "copies",
-            Setting::RebuildAfter => "rebuild-after",
-        }
+/// Spells out what the table gives the level. The record of each released level has this text, so a change of it fails a test.
+impl fmt::Debug for Rules {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let with_bounds = |setting: Setting| (setting, setting.entry().value.allowed.bounds());
+        f.debug_struct("Rules")
+            .field("numbers", &self.numbers().map(with_bounds).collect::<Vec<_>>())
+            .field("texts", &self.texts().collect::<Vec<_>>())
+            .field("text_bytes", &self.text_bytes)
+            .finish()
     }
+}
 
+impl Setting {
     /// The setting of this name.
     pub fn of_key(key: &str) -> Result<Setting, SettingError> {
         let known = Setting::ALL.into_iter().find(|setting| setting.key() == key);
@@ -212,22 +129,29 @@ impl Setting {
 
     /// The value while none is set.
     pub fn default_value(self) -> u64 {
-        match self {
-            Setting::Voters => limits::VOTER_TARGET as u64,
-            Setting::ReplaceAfter => limits::VOTER_SILENCE.as_millis() as u64,
-            Setting::ScrubEvery => limits::SCRUB_EVERY.as_millis() as u64,
-            Setting::ScrubRate => limits::SCRUB_RATE,
-            Setting::Keep => history::DEFAULT_KEEP_MS,
-            Setting::KeepRows => 10_000_000,
-            Setting::ComplianceMax => 10 * history::YEAR_MS,
-            Setting::Copies => 0,
-            Setting::RebuildAfter => 3_600_000,
-        }
+        self.entry().value.default
     }
 
     /// Refuses a value that the setting cannot have at the highest level.
     pub fn check(self, value: u64) -> Result<(), SettingError> {
         level::newest().settings.check(self, value)
+    }
+}
+
+impl TextSetting {
+    /// The text setting of this name, if there is one.
+    pub fn of_key(key: &str) -> Option<TextSetting> {
+        TextSetting::ALL.into_iter().find(|setting| setting.key() == key)
+    }
+
+    /// Whether the whole value may be shown.
+    pub fn is_public(self) -> bool {
+        self.entry().value.secrecy == Secrecy::Public
+    }
+
+    /// Refuses a text that the setting cannot have at the highest level.
+    pub fn check(self, text: &str) -> Result<(), SettingError> {
+        level::newest().settings.check_text(self, text)
     }
 }
 
@@ -242,15 +166,34 @@ mod tests {
             assert_eq!(Setting::of_key(setting.key()), Ok(setting));
             assert_eq!(setting.check(setting.default_value()), Ok(()));
         }
-        let allowed: Vec<u64> = (0..20).filter(|voters| Setting::Voters.check(*voters).is_ok()).collect();
-        assert_eq!(allowed, [1, 3, 5, 7]);
-        assert_eq!(Setting::Voters.check(4), Err(SettingError::Even(4)));
-        assert_eq!(Setting::ReplaceAfter.check(999), Err(SettingError::TooSoon));
-        assert_eq!(Setting::ScrubEvery.check(0), Err(SettingError::TooOften));
-        assert_eq!(Setting::ScrubRate.check((1 << 20) - 1), Err(SettingError::TooSlow));
-        let chunks = ["", ENCRYPTED_CHUNKS, PLAIN_CHUNKS, "open"].map(|text| TextSetting::Chunks.check(text));
-        assert_eq!(chunks, [Ok(()), Ok(()), Ok(()), Err(SettingError::Chunks)]);
+        for setting in TextSetting::ALL {
+            assert_eq!(TextSetting::of_key(setting.key()), Some(setting));
+            assert_eq!(setting.check(""), Ok(()));
+        }
+        let allowed = |setting: Setting| (0..20).filter(|n| setting.check(*n).is_ok()).collect::<Vec<u64>>();
+        assert_eq!(allowed(Setting::Voters), [1, 3, 5, 7]);
+        assert_eq!(allowed(Setting::Copies), [0, 2, 3, 4, 5, 6, 7]);
+        let too_low =
+            [(Setting::ReplaceAfter, 999), (Setting::ScrubEvery, 0), (Setting::ScrubRate, (1 << 20) - 1)];
+        for (setting, value) in too_low {
+            assert_eq!(setting.check(value), Err(SettingError::Number(setting)));
+        }
+        assert!([ENCRYPTED_CHUNKS, PLAIN_CHUNKS].iter().all(|text| TextSetting::Chunks.check(text).is_ok()));
+        let refusal = |setting: TextSetting| setting.check("open").unwrap_err().to_string();
+        assert_eq!(refusal(TextSetting::Chunks), "this is either encrypted or plain");
+        assert_eq!(refusal(TextSetting::Lan), "this is off, tls or plain");
         let unknown = Setting::of_key("voter").unwrap_err().to_string();
         assert!(unknown.contains("voters, replace-after"), "{unknown}");
+    }
+
+    /// Each setting is in the first column of a table of the manual.
+    #[test]
+    fn the_manual_names_every_setting() {
+        let manual = include_str!("../../../docs/reference/settings.md");
+        let named: String =
+            manual.lines().filter_map(|line| line.strip_prefix('|')?.split('|').next()).collect();
+        for key in list_keys() {
+            assert!(named.contains(&format!("`{key}`")), "docs/reference/settings.md lacks {key}");
+        }
     }
 }

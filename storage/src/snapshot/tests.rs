@@ -92,7 +92,7 @@ fn there_and_back() {
     assert_eq!(received.meta, built.meta);
     to.snapshots.install(received, &to.catalogue).unwrap();
     assert!(to.state() == Node::new(1, 500).state());
-    for &(setting, _) in level::rules(to.catalogue.level()).settings.numbers {
+    for setting in level::rules(to.catalogue.level()).settings.numbers() {
         let expected = Node::new(1, 500).catalogue.set_to(setting);
         assert!(expected.is_some() && to.catalogue.set_to(setting) == expected, "{setting:?}: {expected:?}");
     }

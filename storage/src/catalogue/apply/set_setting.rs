@@ -23,9 +23,7 @@ pub(super) fn apply(
         }
         draft.set(setting::key(known.key()), Bytes::copy_from_slice(set.text.as_bytes()))?;
         draft.head.settings.texts.insert(known, set.text.clone());
-        // An address may have a password in it.
-        let is_secret = matches!(known, TextSetting::Registry | TextSetting::RegistryKey);
-        let text = if is_secret { String::new() } else { set.text.clone() };
+        let text = if known.is_public() { set.text.clone() } else { String::new() };
         note(draft, context, Kind::SetSetting(v1::SetSetting { key: set.key.clone(), value: 0, text }), 0)?;
         return Ok(Applied::Configured);
     }
