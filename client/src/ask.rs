@@ -20,6 +20,26 @@ pub(crate) struct NodeAnswer {
     pub(crate) node: u64,
 }
 
+/// A task as it is sent, and the queue that it goes to.
+#[derive(Clone)]
+pub(crate) struct EncodedTask {
+    queue: Queue,
+    bytes: Bytes,
+}
+
+impl From<task::Kind> for EncodedTask {
+    fn from(kind: task::Kind) -> EncodedTask {
+        EncodedTask { queue: kind.queue(), bytes: Task { kind: Some(kind) }.encode_to_vec().into() }
+    }
+}
+
+impl EncodedTask {
+    /// Addresses a read to the leader. `ReadHistory` is the only one that it answers.
+    pub(crate) fn for_leader(self) -> EncodedTask {
+        EncodedTask { queue: Queue::LeaderQueue, ..self }
+    }
+}
+
 /// Whether the task has been carried out. After any other answer, the caller may go on under the name of a new operation.
 fn is_conclusive(answered: &Result<NodeAnswer, Failure>) -> bool {
     answered.as_ref().is_ok_and(|answer| !matches!(answer.kind, outcome::Kind::Missing(_)))
@@ -35,12 +55,11 @@ impl Client {
     /// change carries the id of its operation, so the cluster applies it once however often it is sent.
     pub(crate) fn ask<'a>(
         &'a self,
-        queue: Queue,
-        kind: task::Kind,
+        task: impl Into<EncodedTask>,
         budget: &'a mut RetryBudget<'_>,
     ) -> BoxFuture<'a, Result<NodeAnswer, AskError>> {
         // Callers create the task's operation just before this call, so its age counts from now.
-        self.ask_after(None, self.0.operations.now(), queue, kind, budget)
+        self.ask_after(None, self.0.operations.now(), task.into(), budget)
     }
 
     /// Goes on like [`Client::ask`], after a first attempt that may have `failed` as part of another request.
@@ -48,18 +67,16 @@ impl Client {
         &'a self,
         mut failed: Option<Failure>,
         named_at: Moment,
-        queue: Queue,
-        kind: task::Kind,
+        mut task: EncodedTask,
         budget: &'a mut RetryBudget<'_>,
     ) -> BoxFuture<'a, Result<NodeAnswer, AskError>> {
         Box::pin(async move {
-            let mut task: Bytes = Task { kind: Some(kind) }.encode_to_vec().into();
             let mut is_renewed = false;
             loop {
                 let time_left = QueueServers::attempt_timeout(budget.left());
                 let answered = match failed.take() {
                     Some(failure) => Err(failure),
-                    None => self.ask_once(queue, &task, time_left, budget, &[]).await,
+                    None => self.ask_once(&task, time_left, budget, &[]).await,
                 };
                 let why = match answered {
                     Ok(answered) => return Ok(answered),
@@ -69,9 +86,9 @@ impl Client {
                     Err(failure) if failure.code() == Code::Expired && !budget.uncertain && !is_renewed => {
                         is_renewed = true;
                         budget.note_progress();
-                        let renewed = Box::pin(self.renew_task(&task, named_at, budget)).await?;
+                        let renewed = Box::pin(self.renew_task(&task.bytes, named_at, budget)).await?;
                         let Some(renewed) = renewed else { return Err(budget.failed(failure)) };
-                        task = renewed;
+                        task.bytes = renewed;
                         failure
                     }
                     Err(failure) => return Err(budget.failed(failure)),
@@ -84,22 +101,21 @@ impl Client {
     /// Makes one attempt, which takes at most `time_left`. Nodes in `exclude` should not get the task.
     pub(crate) async fn ask_once(
         &self,
-        queue: Queue,
-        task: &Bytes,
+        task: &EncodedTask,
         time_left: Duration,
         budget: &mut RetryBudget<'_>,
         exclude: &[u64],
     ) -> Result<NodeAnswer, Failure> {
-        let copy = (self.0.duplicates && queue == Queue::LeaderQueue).then(|| {
+        let copy = (self.0.duplicates && task.queue == Queue::LeaderQueue).then(|| {
             let (client, task) = (self.clone(), task.clone());
             tokio::spawn(async move {
                 let mut uncertain = false;
-                let answered = client.attempt(queue, &task, time_left, &mut uncertain, &[]).await;
+                let answered = client.attempt(&task, time_left, &mut uncertain, &[]).await;
                 is_conclusive(&answered) || uncertain
             })
         });
         let mut uncertain = false;
-        let attempt = self.attempt(queue, task, time_left, &mut uncertain, exclude);
+        let attempt = self.attempt(task, time_left, &mut uncertain, exclude);
         let answered = budget.explaining(attempt).await;
         budget.uncertain |= uncertain;
         if !is_conclusive(&answered)
@@ -114,18 +130,18 @@ impl Client {
     /// Sends the task once. Sets `uncertain` if the attempt failed and the task may still have been carried out.
     pub(crate) fn attempt<'a>(
         &'a self,
-        queue: Queue,
-        task: &'a Bytes,
+        task: &'a EncodedTask,
         time_left: Duration,
         uncertain: &'a mut bool,
         exclude: &'a [u64],
     ) -> BoxFuture<'a, Result<NodeAnswer, Failure>> {
         Box::pin(async move {
-            let answer = match self.0.queue_servers.submit(queue, task.clone(), time_left, exclude).await {
+            let sent = self.0.queue_servers.submit(task.queue, task.bytes.clone(), time_left, exclude).await;
+            let answer = match sent {
                 Ok(answer) => answer,
                 Err(Unanswered::NotSent(failure)) => return Err(failure),
                 Err(Unanswered::Broken(failure)) => {
-                    *uncertain |= queue == Queue::LeaderQueue;
+                    *uncertain |= task.queue == Queue::LeaderQueue;
                     return Err(failure);
                 }
             };
@@ -140,7 +156,7 @@ impl Client {
             };
             // A read changes nothing, so only a task of the leader queue can leave doubt.
             let unanswered = matches!(failure.code(), Code::Unknown | Code::Parked);
-            *uncertain |= queue == Queue::LeaderQueue && unanswered;
+            *uncertain |= task.queue == Queue::LeaderQueue && unanswered;
             Err(failure)
         })
     }

@@ -1,7 +1,7 @@
 //! The backup jobs of the cluster. Every request needs the token, and level 3.
 
 use gossamer_proto::v1::{
-    BackupChange, BackupJob, Backups, ChangeBackup, Queue, ReadBackups, backup_change, outcome, task,
+    BackupChange, BackupJob, Backups, ChangeBackup, ReadBackups, backup_change, outcome, task,
 };
 
 use crate::{AskError, Client};
@@ -10,8 +10,7 @@ impl Client {
     /// Returns all jobs, with their last results.
     pub async fn backups(&self) -> Result<Backups, AskError> {
         let mut budget = self.budget(&*self.0.progress, "read the backup jobs".to_owned());
-        match self.ask_history(Queue::ReadQueue, task::Kind::ReadBackups(ReadBackups {}), &mut budget).await?
-        {
+        match self.ask_history(task::Kind::ReadBackups(ReadBackups {}), &mut budget).await? {
             outcome::Kind::Backups(backups) => Ok(backups),
             _ => Err(budget.nonsense("no jobs in the answer")),
         }
@@ -26,7 +25,7 @@ impl Client {
         let mut budget = self.budget(&*self.0.progress, "change the backup jobs".to_owned());
         let change = Some(BackupChange { name: job.name.clone(), id: job.id.clone(), kind: Some(kind) });
         let change = ChangeBackup { operation: Some(self.operation(&mut budget).await?), change };
-        match self.ask_history(Queue::LeaderQueue, task::Kind::ChangeBackup(change), &mut budget).await? {
+        match self.ask_history(task::Kind::ChangeBackup(change), &mut budget).await? {
             outcome::Kind::Backups(backups) => Ok(backups),
             _ => Err(budget.nonsense("no jobs in the answer")),
         }

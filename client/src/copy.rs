@@ -2,7 +2,7 @@
 
 use gossamer_proto::level;
 use gossamer_proto::name::{self, NameError};
-use gossamer_proto::v1::{Code, Copy, Queue, outcome, task};
+use gossamer_proto::v1::{Code, Copy, outcome, task};
 
 use crate::kind::Kind;
 use crate::retry::AskError;
@@ -97,7 +97,7 @@ impl Client {
             remove,
             from_version: version.unwrap_or(0),
         };
-        match self.ask(Queue::LeaderQueue, task::Kind::Copy(copy), &mut budget).await {
+        match self.ask(task::Kind::Copy(copy), &mut budget).await {
             Ok(answered) => match answered.kind {
                 outcome::Kind::Written(written) => Ok(written.version),
                 _ => Err(CopyError::Ask(budget.nonsense("it was not written and did not fail"))),

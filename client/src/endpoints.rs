@@ -6,8 +6,8 @@ use gossamer_proto::address::is_loopback;
 pub use gossamer_proto::certificate::{Root, Scope};
 use gossamer_proto::outage::is_heard;
 use gossamer_proto::v1::{
-    AuthorityStep, ChangeRoots, Description, NodeReport, Queue, ReadRoots, Roots, ServicePort, Services,
-    outcome, task,
+    AuthorityStep, ChangeRoots, Description, NodeReport, ReadRoots, Roots, ServicePort, Services, outcome,
+    task,
 };
 use gossamer_proto::{domain, level};
 use tokio::time::{Instant, sleep};
@@ -200,7 +200,7 @@ impl Client {
 
     async fn read_roots(&self) -> Result<Roots, AskError> {
         let mut budget = self.budget(&*self.0.progress, "read the root certificates".to_owned());
-        let answered = self.ask(Queue::ReadQueue, task::Kind::ReadRoots(ReadRoots {}), &mut budget).await?;
+        let answered = self.ask(task::Kind::ReadRoots(ReadRoots {}), &mut budget).await?;
         let outcome::Kind::Roots(roots) = answered.kind else {
             return Err(budget.nonsense("no roots in the answer"));
         };
@@ -216,7 +216,7 @@ impl Client {
         };
         let mut budget = self.budget(&*self.0.progress, "change the root certificates".to_owned());
         let change = ChangeRoots { operation: Some(self.operation(&mut budget).await?), step: step.into() };
-        match self.ask(Queue::LeaderQueue, task::Kind::ChangeRoots(change), &mut budget).await?.kind {
+        match self.ask(task::Kind::ChangeRoots(change), &mut budget).await?.kind {
             outcome::Kind::Configured(_) => Ok(()),
             _ => Err(budget.nonsense("they were not changed, and it did not fail")),
         }

@@ -12,8 +12,7 @@ use futures_util::stream;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{BEAT, PART_CHUNKS, RPC};
 use gossamer_proto::placement::is_bulk;
-use gossamer_proto::v1::{Description, Duty, FileRecord, NodeReport, Queue, Serve, Task, outcome, task};
-use prost::Message;
+use gossamer_proto::v1::{Description, Duty, FileRecord, NodeReport, Serve, outcome, task};
 
 use crate::describe::DescribeError;
 use crate::verify::members;
@@ -119,10 +118,9 @@ impl Client {
     async fn serves(&self, node: u64, others: &[u64], (name, hashes): (&str, &Bytes)) -> bool {
         // All hashes are in the record itself, so their position does not matter.
         let serve = Serve { hashes: hashes.clone(), name: name.to_owned(), first: 0, ..Default::default() };
-        let serve = task::Kind::Serve(serve);
-        let task: Bytes = Task { kind: Some(serve) }.encode_to_vec().into();
+        let task = task::Kind::Serve(serve).into();
         let mut budget = self.budget(&*self.0.progress, "ask which nodes hold a file".to_owned());
-        let answered = self.ask_once(Queue::ReadQueue, &task, RPC, &mut budget, others).await;
+        let answered = self.ask_once(&task, RPC, &mut budget, others).await;
         answered.is_ok_and(
             |answered| matches!(answered.kind, outcome::Kind::Serving(serving) if serving.node == node),
         )

@@ -4,8 +4,8 @@ use bytes::Bytes;
 use gossamer_proto::rights::Rights;
 use gossamer_proto::token::Token;
 use gossamer_proto::v1::{
-    AddKey, ChangeKey, Code, EndKey, Failure, Grant, GrantKey, GrantState, NotedChange, Queue, ReadKeys,
-    ReadNotes, change_key::Change, outcome, task,
+    AddKey, ChangeKey, Code, EndKey, Failure, Grant, GrantKey, GrantState, NotedChange, ReadKeys, ReadNotes,
+    change_key::Change, outcome, task,
 };
 
 use crate::retry::AskError;
@@ -93,7 +93,7 @@ impl Client {
     pub async fn look_up_login(&self, id: &str) -> Result<Option<Login>, AskError> {
         let mut budget = self.budget(&*self.0.progress, "look up a key".to_owned());
         let read = ReadKeys { id: id.to_owned(), ..ReadKeys::default() };
-        match self.ask(Queue::ReadQueue, task::Kind::ReadKeys(read), &mut budget).await?.kind {
+        match self.ask(task::Kind::ReadKeys(read), &mut budget).await?.kind {
             outcome::Kind::Keys(found) => {
                 let mut keys = found.keys.into_iter().filter(|key| key.id == id && !key.secret.is_empty());
                 Ok(keys.next().map(|key| Login { name: key.name, secret: key.secret, salt: key.salt }))
@@ -123,7 +123,7 @@ impl Client {
         let mut budget = self.budget(&*self.0.progress, doing);
         let operation = Some(self.operation(&mut budget).await?);
         let change = task::Kind::ChangeKey(ChangeKey { operation, change: Some(change) });
-        match self.ask(Queue::LeaderQueue, change, &mut budget).await?.kind {
+        match self.ask(change, &mut budget).await?.kind {
             outcome::Kind::KeyChanged(_) => Ok(()),
             _ => Err(budget.nonsense("it was not changed and did not fail")),
         }
@@ -145,7 +145,7 @@ impl Client {
         let mut budget = self.budget(&*self.0.progress, "list the keys".to_owned());
         let (mut keys, mut from) = (Vec::<KeyInfo>::new(), Some(first));
         while let Some(read) = from {
-            let answered = self.ask(Queue::ReadQueue, task::Kind::ReadKeys(read), &mut budget).await?;
+            let answered = self.ask(task::Kind::ReadKeys(read), &mut budget).await?;
             let outcome::Kind::Keys(page) = answered.kind else {
                 return Err(budget.nonsense("no keys in the answer"));
             };
@@ -190,7 +190,7 @@ impl Client {
         loop {
             let before = changes.last().map_or(0, |change| change.number);
             let read = task::Kind::ReadNotes(ReadNotes { before });
-            let answered = self.ask(Queue::ReadQueue, read, &mut budget).await?;
+            let answered = self.ask(read, &mut budget).await?;
             let outcome::Kind::Notes(page) = answered.kind else {
                 return Err(budget.nonsense("no changes in the answer"));
             };

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use gossamer_proto::trust::Trust;
-use gossamer_proto::v1::{self, Description, Queue, ReadNeighbours, outcome, task};
+use gossamer_proto::v1::{self, Description, ReadNeighbours, outcome, task};
 
 use crate::retry::AskError;
 use crate::{Client, Config, ConnectError};
@@ -77,7 +77,7 @@ impl Client {
     pub async fn neighbours(&self) -> Result<Neighbours, AskError> {
         let mut budget = self.budget(&*self.0.progress, "ask for other clusters".to_owned());
         let read = task::Kind::ReadNeighbours(ReadNeighbours {});
-        let answered = self.ask(Queue::ReadQueue, read, &mut budget).await?;
+        let answered = self.ask(read, &mut budget).await?;
         let outcome::Kind::Neighbours(v1::Neighbours { clusters, registry, problem }) = answered.kind else {
             return Err(budget.nonsense("no clusters in the answer"));
         };

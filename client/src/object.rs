@@ -5,7 +5,7 @@ use gossamer_proto::hash::Hash;
 use gossamer_proto::history::VersionId;
 use gossamer_proto::name;
 use gossamer_proto::v1::{
-    self, Code, Delete, Failure, FileRecord, Found, List, Listed, Queue, ReadMany, Serving, Written, outcome,
+    self, Code, Delete, Failure, FileRecord, Found, List, Listed, ReadMany, Serving, Written, outcome,
     read_past, task,
 };
 use prost::Message;
@@ -166,7 +166,7 @@ impl Client {
         let operation = Some(self.named_operation(Some(operation), &mut budget).await?);
         // No file has this version, so this deletes nothing. But the cluster answers an operation that it knows with the first outcome.
         let delete = Delete { operation, ..deletion(name.to_owned(), Some(Condition::IfVersion(0))) };
-        match self.ask(Queue::LeaderQueue, task::Kind::Delete(delete), &mut budget).await {
+        match self.ask(task::Kind::Delete(delete), &mut budget).await {
             Ok(answered) => match answered.kind {
                 outcome::Kind::Written(written) => Ok(Some(written)),
                 outcome::Kind::Deleted(deleted) => {

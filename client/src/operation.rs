@@ -5,8 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
-use gossamer_proto::operation;
-use gossamer_proto::v1::{Code, Failure, Operation, Task};
+use gossamer_proto::v1::{Code, Failure, Operation, Task, task};
 use gossamer_world::Clock;
 use gossamer_world::clock::Moment;
 use prost::Message;
@@ -145,7 +144,7 @@ impl Client {
         budget: &mut RetryBudget<'_>,
     ) -> Result<Option<Bytes>, AskError> {
         let mut task = Task::decode(task.clone()).unwrap_or_default();
-        let Some(operation) = task.kind.as_mut().and_then(operation::of) else { return Ok(None) };
+        let Some(operation) = task.kind.as_mut().and_then(task::Kind::operation_mut) else { return Ok(None) };
         let Some(renewed) = self.renew_operation(operation.clone(), named_at, budget).await? else {
             return Ok(None);
         };

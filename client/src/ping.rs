@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use gossamer_proto::v1::{Code, Failure, Ping, Pinged, Queue, Task, outcome, task};
-use prost::Message;
+use gossamer_proto::v1::{Code, Failure, Ping, Pinged, outcome, task};
 
 use crate::Client;
 use crate::retry::AskError;
@@ -27,9 +26,9 @@ impl Client {
 
     /// Passes a ping on, without retries.
     pub async fn pass(&self, ping: Ping, within: Duration) -> Result<Pinged, Failure> {
-        let task: Bytes = Task { kind: Some(task::Kind::Ping(ping)) }.encode_to_vec().into();
+        let task = task::Kind::Ping(ping).into();
         let mut uncertain = false;
-        match self.attempt(Queue::LeaderQueue, &task, within, &mut uncertain, &[]).await?.kind {
+        match self.attempt(&task, within, &mut uncertain, &[]).await?.kind {
             outcome::Kind::Pinged(pinged) => Ok(pinged),
             _ => Err(Failure::new(Code::Internal, "a ping was answered with something else")),
         }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use gossamer_proto::history::bucket_of;
 use gossamer_proto::name::internal;
 use gossamer_proto::setting::{OFF, TextSetting};
-use gossamer_proto::v1::{Published, Queue, ReadPublished, outcome, task};
+use gossamer_proto::v1::{Published, ReadPublished, outcome, task};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
@@ -79,7 +79,7 @@ impl Client {
             while let Some(after) = next {
                 let mut budget = self.budget(&*self.0.progress, "look for public objects".to_owned());
                 let read = task::Kind::ReadPublished(ReadPublished { prefix: prefix.clone(), after });
-                let answered = self.ask(Queue::ReadQueue, read, &mut budget).await.map_err(StatError::Ask)?;
+                let answered = self.ask(read, &mut budget).await.map_err(StatError::Ask)?;
                 let outcome::Kind::Published(page) = answered.kind else {
                     return Err(StatError::Ask(budget.nonsense("no objects in the answer")));
                 };

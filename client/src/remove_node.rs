@@ -1,7 +1,7 @@
 //! Removes nodes from the cluster.
 
 use gossamer_proto::limits::RPC;
-use gossamer_proto::v1::{Code, Failure, NodeRemoval, Queue, RemoveNode, outcome, task};
+use gossamer_proto::v1::{Code, Failure, NodeRemoval, RemoveNode, outcome, task};
 
 use crate::Client;
 use crate::kind::Kind;
@@ -136,7 +136,7 @@ impl Client {
         self.leave_machine_of(node).await;
         let (mut marked, mut has_reconnected) = (false, false);
         loop {
-            match self.ask(Queue::LeaderQueue, task.clone(), &mut budget).await {
+            match self.ask(task.clone(), &mut budget).await {
                 Ok(answered) => match answered.kind {
                     outcome::Kind::NodeRemoval(removal @ NodeRemoval { gone: true, before, .. }) => {
                         return Ok((Removal::Done { before }, Exposure::of(&removal)));

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use gossamer_proto::level;
 use gossamer_proto::machine_key::PublicKey;
 use gossamer_proto::token::SECRET_BYTES;
-use gossamer_proto::v1::{Code, Failure, Queue, ReadQueueServers, RenewToken, outcome, task};
+use gossamer_proto::v1::{Code, Failure, ReadQueueServers, RenewToken, outcome, task};
 
 use crate::Client;
 use crate::retry::AskError;
@@ -38,7 +38,7 @@ impl Client {
         let mut budget = self.budget(&*self.0.progress, "find out who has the token".to_owned());
         budget.only_asks = true;
         let read = task::Kind::ReadQueueServers(ReadQueueServers {});
-        let all = match self.ask(Queue::LeaderQueue, read, &mut budget).await.map(|answered| answered.kind) {
+        let all = match self.ask(read, &mut budget).await.map(|answered| answered.kind) {
             Ok(outcome::Kind::QueueServers(all)) => all,
             Ok(_) => return Err(budget.nonsense("no queue servers in the answer")),
             // An older leader does not know the task.
@@ -96,7 +96,7 @@ impl Client {
         let mut budget = self.budget(&*self.0.progress, "replace the token".to_owned());
         let operation = Some(self.operation(&mut budget).await?);
         let task = task::Kind::RenewToken(RenewToken { operation, secret, leaked, without });
-        match self.ask(Queue::LeaderQueue, task, &mut budget).await?.kind {
+        match self.ask(task, &mut budget).await?.kind {
             outcome::Kind::TokenRenewed(renewed) => Ok(renewed.without_key),
             _ => Err(budget.nonsense("it was not replaced and did not fail")),
         }

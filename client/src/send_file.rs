@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use gossamer_proto::name;
-use gossamer_proto::v1::{Code, Failure, FileSending, Queue, SendFile, outcome, task};
+use gossamer_proto::v1::{Code, Failure, FileSending, SendFile, outcome, task};
 
 use crate::retry::AskError;
 use crate::{Client, Condition, CopyError, Progress};
@@ -37,7 +37,7 @@ impl Client {
         let send = SendFile { id, name: from.clone(), cluster, to: to.clone(), condition };
         let (mut before, mut last, mut total, mut begun) = (0, 0, None, false);
         loop {
-            let asked = self.ask(Queue::LeaderQueue, task::Kind::SendFile(send.clone()), &mut budget).await;
+            let asked = self.ask(task::Kind::SendFile(send.clone()), &mut budget).await;
             let sending = match asked.map(|answered| answered.kind) {
                 Ok(outcome::Kind::FileSending(sending)) => sending,
                 Ok(_) => return Err(CopyError::Ask(budget.nonsense("it was not copied and did not fail"))),

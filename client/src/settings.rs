@@ -2,7 +2,7 @@
 
 use gossamer_proto::level::{self, Wish};
 use gossamer_proto::setting::{Setting, SettingError, TextSetting};
-use gossamer_proto::v1::{Configure, Queue, ReadSettings, SettingValue, outcome, task};
+use gossamer_proto::v1::{Configure, ReadSettings, SettingValue, outcome, task};
 
 use crate::Client;
 use crate::kind::Kind;
@@ -47,7 +47,7 @@ impl Client {
     pub async fn settings(&self) -> Result<Vec<SettingInfo>, SettingsError> {
         let mut budget = self.budget(&*self.0.progress, "read the settings".to_owned());
         let read = task::Kind::ReadSettings(ReadSettings {});
-        let answered = self.ask(Queue::ReadQueue, read, &mut budget).await?;
+        let answered = self.ask(read, &mut budget).await?;
         let outcome::Kind::Settings(values) = answered.kind else {
             return Err(budget.nonsense("no settings in the answer").into());
         };
@@ -77,7 +77,7 @@ impl Client {
         let mut budget = self.budget(&*self.0.progress, format!("set {key}"));
         let operation = Some(self.operation(&mut budget).await?);
         let configure = Configure { operation, key: key.to_owned(), value, text };
-        let answered = self.ask(Queue::LeaderQueue, task::Kind::Configure(configure), &mut budget).await;
+        let answered = self.ask(task::Kind::Configure(configure), &mut budget).await;
         match answered.map(|answered| answered.kind) {
             Ok(outcome::Kind::Configured(_)) => Ok(()),
             Ok(_) => Err(budget.nonsense("it was not set and did not fail").into()),

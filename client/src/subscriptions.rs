@@ -6,8 +6,8 @@ use bytes::Bytes;
 use gossamer_proto::subscription::SECRET_BYTES;
 use gossamer_proto::v1::change_subscription::Change;
 use gossamer_proto::v1::{
-    self, ChangeSubscription, Hook, Mirror, Queue, ReadSubscriptions, Subscribe, SubscriptionState,
-    Unsubscribe, outcome, task,
+    self, ChangeSubscription, Hook, Mirror, ReadSubscriptions, Subscribe, SubscriptionState, Unsubscribe,
+    outcome, task,
 };
 use gossamer_proto::webhook;
 
@@ -115,7 +115,7 @@ impl Client {
         let mut budget = self.budget(&*self.0.progress, doing);
         let operation = Some(self.operation(&mut budget).await?);
         let change = task::Kind::ChangeSubscription(ChangeSubscription { operation, change: Some(change) });
-        match self.ask(Queue::LeaderQueue, change, &mut budget).await?.kind {
+        match self.ask(change, &mut budget).await?.kind {
             outcome::Kind::Subscribed(subscribed) => Ok(subscribed.number),
             _ => Err(budget.nonsense("it was not done and did not fail")),
         }
@@ -126,7 +126,7 @@ impl Client {
         let mut budget = self.budget(&*self.0.progress, "list hooks and mirrors".to_owned());
         budget.only_asks = true;
         let read = task::Kind::ReadSubscriptions(ReadSubscriptions {});
-        let answered = self.ask(Queue::LeaderQueue, read, &mut budget).await?;
+        let answered = self.ask(read, &mut budget).await?;
         let outcome::Kind::Subscriptions(all) = answered.kind else {
             return Err(budget.nonsense("no hooks and mirrors in the answer"));
         };

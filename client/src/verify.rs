@@ -9,7 +9,7 @@ use gossamer_proto::channel::Target;
 use gossamer_proto::limits::{MESSAGE_BYTES, RPC};
 use gossamer_proto::outage::best_informed;
 use gossamer_proto::v1::peer_client::PeerClient;
-use gossamer_proto::v1::{BadChunk, Description, Failure, Mark, Queue, VerifyRequest, outcome, task};
+use gossamer_proto::v1::{BadChunk, Description, Failure, Mark, VerifyRequest, outcome, task};
 use tokio::sync::mpsc;
 
 use crate::Client;
@@ -85,7 +85,7 @@ impl Client {
     /// Writes a mark to the log and returns its index. Every node notes the digest of its catalogue there.
     pub async fn mark(&self) -> Result<u64, MarkError> {
         let mut budget = self.budget(&*self.0.progress, "put a mark into the log".to_owned());
-        let answered = self.ask(Queue::LeaderQueue, task::Kind::Mark(Mark {}), &mut budget).await?;
+        let answered = self.ask(task::Kind::Mark(Mark {}), &mut budget).await?;
         match answered.kind {
             outcome::Kind::Marked(marked) => Ok(marked.index),
             _ => Err(budget.nonsense("no mark in the answer").into()),

@@ -3,13 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use bytes::Bytes;
 use gossamer_proto::changes::{ChangeStream, Question};
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::RPC;
 use gossamer_proto::name::{self, NameError};
-use gossamer_proto::v1::{self, ChangeKind, Code, Failure, Queue, Task, outcome, task};
-use prost::Message;
+use gossamer_proto::v1::{self, ChangeKind, Code, Failure, outcome, task};
 use tokio::time::Instant;
 
 use crate::ask::NodeAnswer;
@@ -245,7 +243,7 @@ impl Watch {
     async fn open(&mut self) -> Result<(), WatchError> {
         let (client, after) = (self.client.clone(), self.next.map(|next| next.saturating_sub(1)));
         let watch = v1::Watch { prefix: self.prefix.clone(), after };
-        let task: Bytes = Task { kind: Some(task::Kind::Watch(watch)) }.encode_to_vec().into();
+        let task = task::Kind::Watch(watch).into();
         let mut budget = client.budget(&*client.0.progress, format!("watch {:?}", self.prefix));
         let (mut exclude, mut lacking, mut at, mut older) = (std::mem::take(&mut self.failed), 0, 0, 0);
         let mut nobody_since = None;
@@ -258,7 +256,7 @@ impl Watch {
             } else {
                 budget.left().min(RPC)
             };
-            let why = match client.ask_once(Queue::ReadQueue, &task, left, &mut budget, &exclude).await {
+            let why = match client.ask_once(&task, left, &mut budget, &exclude).await {
                 Ok(NodeAnswer { kind: outcome::Kind::Watching(watching), node }) => {
                     if !watching.ticket.is_empty() {
                         match self.follow(watching, after, node).await {

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use gossamer_proto::v1::{BackupProgress, Code, backup_change, task::Kind};
+use gossamer_proto::task::Availability;
+use gossamer_proto::v1::{BackupProgress, Code, task::Kind};
 use tokio::sync::watch;
 
 use crate::raft;
@@ -53,39 +54,10 @@ impl Drop for Offer<'_> {
     }
 }
 
-/// Returns the refusal of a task while a restore is still reading chunks. Only what is needed to set up machines is allowed: files would
-/// look damaged, and `verify --drop-lost` would give them up.
+/// Returns the refusal of a task that has to wait until a restore has read all chunks.
 pub(crate) fn refusal_while_filling(catalogue: &Catalogue, task: &Kind) -> Option<Answer> {
-    if !catalogue.access()?.backups.is_filling {
-        return None;
-    }
-    match task {
-        Kind::Join(_)
-        | Kind::RemoveNode(_)
-        | Kind::DrainNode(_)
-        | Kind::Configure(_)
-        | Kind::ReadSettings(_)
-        | Kind::Ping(_)
-        | Kind::RenewToken(_)
-        | Kind::ReadQueueServers(_)
-        | Kind::ChangeKey(_)
-        | Kind::ReadKeys(_)
-        | Kind::ReadLogins(_)
-        | Kind::ChangeRoots(_)
-        | Kind::ReadRoots(_)
-        | Kind::ReadNotes(_)
-        | Kind::ReadBackups(_)
-        | Kind::ReadHistory(_)
-        | Kind::ReadSubscriptions(_)
-        | Kind::ReadNeighbours(_) => None,
-        Kind::ChangeBackup(task)
-            if matches!(task.change.as_ref()?.kind, Some(backup_change::Kind::IsFilling(_))) =>
-        {
-            None
-        }
-        _ => Some(definite(
-            Code::Unavailable,
-            "the cluster is being restored from a backup; `gossamer status` shows how far",
-        )),
-    }
+    let is_refused =
+        catalogue.access()?.backups.is_filling && task.terms().availability == Availability::AfterRestore;
+    let why = "the cluster is being restored from a backup; `gossamer status` shows how far";
+    is_refused.then(|| definite(Code::Unavailable, why))
 }

@@ -4,9 +4,8 @@
 //! - The rights may be gone by the time a write is applied. Apply checks them again, and makes the final decision.
 
 use gossamer_proto::login::is_invited;
-use gossamer_proto::name::internal;
-use gossamer_proto::rights::{EVERYTHING, GUESTS_NAME, MEMBER, Rights, to_write, topics_of};
-use gossamer_proto::subscription::scope as folder_of;
+use gossamer_proto::rights::{EVERYTHING, GUESTS_NAME, MEMBER, Rights, topics_of};
+use gossamer_proto::task::Need;
 use gossamer_proto::typed::for_shell;
 use gossamer_proto::v1::{self, Code, change_key, change_subscription, command, task::Kind};
 
@@ -32,60 +31,22 @@ pub(crate) fn refusal(catalogue: &Catalogue, by: u64, task: &Kind) -> Option<Ans
 
 /// Checks that the requester `by` may do this.
 pub(crate) fn judge(clients: &ClientKeys, by: u64, task: &Kind) -> Result<(), Missing> {
-    if is_invited(by) && !matches!(task, Kind::ChangeKey(_)) {
+    let need = task.terms().need;
+    if is_invited(by) && !matches!(need, Need::Key(_)) {
         return Err(Missing::Token);
     }
-    match task {
-        Kind::OpenWrite(open) => clients.check(by, to_write(&open.name), &open.name),
-        Kind::Put(put) => clients.check(by, to_write(&put.name), &put.name),
-        Kind::CommitWrite(commit) => clients.check(by, to_write(&commit.name), &commit.name),
-        Kind::Delete(delete) => clients.check(by, to_write(&delete.name), &delete.name),
-        Kind::Copy(copy) => clients.check_copy(by, &copy.from, &copy.to, copy.remove),
-        Kind::Read(read) => clients.check(by, Rights::READ, &read.name),
-        Kind::List(list) => clients.check_prefix(by, &list.prefix),
-        Kind::Watch(watch) => clients.check_prefix(by, &watch.prefix),
-        Kind::LookUp(look_up) => clients.check_prefix(by, &look_up.folder),
-        Kind::ChangeMount(task) => {
-            task.change.as_ref().map_or(Ok(()), |change| clients.judge_mount(by, change))
-        }
-        Kind::RenewMount(_) | Kind::ReadMounts(_) => Ok(()),
-        // Each of its puts is judged by itself.
-        Kind::PutMany(_) => Ok(()),
-        Kind::ChangeHistory(task) => {
+    match need {
+        Need::Nothing => Ok(()),
+        Need::Token => Err(Missing::Token),
+        Need::Rights(rights, name) => clients.check(by, rights, name),
+        Need::Prefix(prefix) => clients.check_prefix(by, prefix),
+        Need::Copy(copy) => clients.check_copy(by, &copy.from, &copy.to, copy.remove),
+        Need::Mount(task) => task.change.as_ref().map_or(Ok(()), |change| clients.judge_mount(by, change)),
+        Need::History(task) => {
             task.change.as_ref().map_or(Ok(()), |change| clients.judge_history(by, change))
         }
-        Kind::ReadMany(_)
-        | Kind::ReadPast(_)
-        | Kind::ReadHistory(_)
-        | Kind::Serve(_)
-        | Kind::ReadRoots(_)
-        | Kind::ReadKeys(_)
-        | Kind::ReadLogins(_)
-        | Kind::ReadSubscriptions(_)
-        | Kind::Ping(_) => Ok(()),
-        Kind::ChangeKey(change) => command(change).map_or(Ok(()), |kind| clients.judge(by, &kind)),
-        Kind::ChangeSubscription(change) => {
-            subscription(change).map_or(Ok(()), |kind| clients.judge(by, &kind))
-        }
-        Kind::ReadNotes(_) => clients.check(by, Rights::OWN, EVERYTHING),
-        // Names that merely begin like an owned file are not owned.
-        Kind::ReadPublished(read) => clients.check(by, Rights::OWN, folder_of(internal::owner(&read.prefix))),
-        // Another cluster cannot tell the clients of this one apart.
-        Kind::SendFile(_) | Kind::ReadNeighbours(_) => {
-            clients.check(by, Rights::READ | Rights::WRITE, EVERYTHING)
-        }
-        Kind::Mark(_)
-        | Kind::ListLost(_)
-        | Kind::Join(_)
-        | Kind::Configure(_)
-        | Kind::ChangeRoots(_)
-        | Kind::ChangeBackup(_)
-        | Kind::ReadBackups(_)
-        | Kind::DrainNode(_)
-        | Kind::RemoveNode(_)
-        | Kind::RenewToken(_)
-        | Kind::ReadQueueServers(_)
-        | Kind::ReadSettings(_) => Err(Missing::Token),
+        Need::Key(task) => command(task).map_or(Ok(()), |kind| clients.judge(by, &kind)),
+        Need::Subscription(task) => subscription(task).map_or(Ok(()), |kind| clients.judge(by, &kind)),
     }
 }
 

@@ -9,7 +9,7 @@
 //! - [`public_url`]: the address of the page behind a reverse proxy; [`origins`]: the web pages that may use S3
 //! - [`token`]: what makes a machine part of a cluster; [`machine_key`]: the key that identifies a machine after it has joined;
 //!   [`credentials`]: both, as a member holds them
-//! - [`task`]: decodes what a client asks for; [`operation`]: the id that makes a repeated change apply once
+//! - [`task`]: what a client asks for: the table of all kinds, and how a task is decoded
 //! - `access`: keys and tokens of a cluster's members, as the log has them
 //! - [`trust`]: which machines are admitted; `proof`: how a connection begins; `admission`: how it ends when its machine is removed
 //! - [`epoch`]: which members belong together after a recovery; `founding`: tells a new cluster from an upgraded one
@@ -64,7 +64,6 @@ pub mod local_port;
 pub mod machine_key;
 pub mod machine_names;
 pub mod networks;
-pub mod operation;
 pub mod origins;
 pub mod outage;
 pub mod outside;

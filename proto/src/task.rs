@@ -1,7 +1,10 @@
-//! Decodes the task of a client within a bound on its memory.
+//! Decodes the task of a client within a bound on its memory. `table.rs` declares each kind of task.
+
+mod table;
 
 use bytes::Buf;
 use prost::Message;
+pub use table::{Audience, Availability, Need, Terms};
 
 use crate::limits::TASK_BYTES;
 use crate::v1::{Task, task};

@@ -3,8 +3,8 @@
 
 use gossamer_proto::listener::Origin;
 use gossamer_proto::rights::MEMBER;
-use gossamer_proto::task::TaskError;
-use gossamer_proto::v1::{Code, Failure, task};
+use gossamer_proto::task::{self, Audience, TaskError};
+use gossamer_proto::v1::{Code, Failure};
 
 /// Returns the requester, as defined in [`rights`](gossamer_proto::rights).
 pub(crate) fn requester<T>(request: &tonic::Request<T>) -> u64 {
@@ -13,31 +13,10 @@ pub(crate) fn requester<T>(request: &tonic::Request<T>) -> u64 {
 
 /// Refuses tasks that guests may not submit. A queue server does not decode the tasks of clients that may do everything.
 pub(crate) fn check(task: &[u8]) -> Result<(), Failure> {
-    use task::Kind::{
-        ChangeBackup, ChangeHistory, ChangeKey, ChangeMount, ChangeRoots, ChangeSubscription, CommitWrite,
-        Configure, Copy, Delete, DrainNode, Join, List, ListLost, LookUp, Mark, OpenWrite, Ping, Put,
-        PutMany, Read, ReadBackups, ReadHistory, ReadKeys, ReadLogins, ReadMany, ReadMounts, ReadNeighbours,
-        ReadNotes, ReadPast, ReadPublished, ReadQueueServers, ReadRoots, ReadSettings, ReadSubscriptions,
-        RemoveNode, RenewMount, RenewToken, SendFile, Serve, Watch,
-    };
-    let decoded = gossamer_proto::task::decode(task);
-    if let Err(error @ TaskError::TooLong(_)) = decoded {
-        return Err(Failure::new(Code::Invalid, error.to_string()));
-    }
-    match decoded.ok() {
-        Some(OpenWrite(_) | Put(_) | PutMany(_) | CommitWrite(_) | Delete(_) | Copy(_)) => Ok(()),
-        Some(Read(_) | ReadMany(_) | Serve(_) | List(_) | Watch(_) | Ping(_) | SendFile(_)) => Ok(()),
-        Some(ReadSubscriptions(_)) => Ok(()),
-        Some(Mark(_) | Join(_) | Configure(_) | RemoveNode(_) | RenewToken(_) | ChangeSubscription(_))
-        | Some(ReadSettings(_) | ReadNeighbours(_) | ChangeKey(_) | ReadKeys(_) | ReadNotes(_))
-        | Some(
-            ReadLogins(_) | ReadPublished(_) | ReadQueueServers(_) | ReadRoots(_) | DrainNode(_)
-            | ChangeRoots(_),
-        )
-        | Some(ChangeHistory(_) | ReadPast(_) | ReadHistory(_) | ListLost(_))
-        | Some(ChangeBackup(_) | ReadBackups(_))
-        | Some(ChangeMount(_) | RenewMount(_) | ReadMounts(_) | LookUp(_))
-        | None => Err(Failure::new(
+    match task::decode(task) {
+        Ok(task) if task.terms().audience == Audience::AlsoGuests => Ok(()),
+        Err(error @ TaskError::TooLong(_)) => Err(Failure::new(Code::Invalid, error.to_string())),
+        Ok(_) | Err(TaskError::Unreadable) => Err(Failure::new(
             Code::Refused,
             "this is not for guests; ask for it with the cluster's own token",
         )),
@@ -47,7 +26,7 @@ pub(crate) fn check(task: &[u8]) -> Result<(), Failure> {
 #[cfg(test)]
 mod tests {
     use gossamer_proto::limits::TASK_BYTES;
-    use gossamer_proto::v1::{self, Task};
+    use gossamer_proto::v1::{self, Task, task};
     use prost::Message;
 
     use super::*;

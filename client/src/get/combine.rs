@@ -14,8 +14,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use gossamer_proto::limits::{INLINE_BYTES, READ_TOGETHER, READ_TOGETHER_BYTES};
-use gossamer_proto::v1::{Found, Queue, ReadMany, Task, outcome, task};
-use prost::Message;
+use gossamer_proto::v1::{Found, ReadMany, outcome, task};
 use tokio::sync::oneshot;
 
 use crate::Client;
@@ -103,9 +102,9 @@ impl Client {
         }
         let (names, answers): (Vec<_>, Vec<_>) =
             reads.into_iter().map(|read| (read.name, read.answer)).unzip();
-        let task = Task { kind: Some(task::Kind::ReadMany(ReadMany { names })) }.encode_to_vec().into();
+        let task = task::Kind::ReadMany(ReadMany { names }).into();
         let time_left = QueueServers::attempt_timeout(self.0.patience);
-        match self.attempt(Queue::ReadQueue, &task, time_left, &mut false, &[]).await {
+        match self.attempt(&task, time_left, &mut false, &[]).await {
             Ok(NodeAnswer { kind: outcome::Kind::FoundMany(many), .. })
                 if many.found.len() == answers.len() =>
             {

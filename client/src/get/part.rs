@@ -9,9 +9,8 @@ use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{CHUNK_BYTES, RPC};
 use gossamer_proto::name::internal;
 use gossamer_proto::read::ReadError;
-use gossamer_proto::v1::{Code, Failure, Queue, Serve, Serving, Task, outcome, task};
+use gossamer_proto::v1::{Code, Failure, Serve, Serving, outcome, task};
 use gossamer_world::network::BoxFuture;
-use prost::Message;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -146,13 +145,12 @@ impl<'a> Part<'a> {
         let busy = if self.is_fair && not.is_none() { self.nodes.busy() } else { Vec::new() };
         let exclude: Vec<u64> = self.exclude.iter().copied().chain(not).chain(busy).collect();
         let (name, first) = (self.info.name.clone(), self.offset / CHUNK_BYTES as u64);
-        let serve =
-            task::Kind::Serve(Serve { hashes: list.clone(), name, first, version: self.info.version });
-        let task = Task { kind: Some(serve) }.encode_to_vec().into();
+        let serve = Serve { hashes: list.clone(), name, first, version: self.info.version };
+        let task = task::Kind::Serve(serve).into();
         // With excluded nodes the timeout is short: there may be no other node to take the task, and the excluded ones may have recovered.
         let left = self.budget.left();
         let left = if exclude.is_empty() { QueueServers::attempt_timeout(left) } else { left.min(RPC) };
-        match self.client.ask_once(Queue::ReadQueue, &task, left, &mut self.budget, &exclude).await {
+        match self.client.ask_once(&task, left, &mut self.budget, &exclude).await {
             Ok(answered) => match answered.kind {
                 outcome::Kind::Serving(serving) if serving.hashes == *list => Ok(Ok(serving)),
                 _ => Err(Interruption::Ask(self.budget.nonsense("no ticket for the chunks asked for"))),

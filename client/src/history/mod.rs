@@ -29,7 +29,7 @@ mod unreadable;
 mod view;
 
 use gossamer_proto::level;
-use gossamer_proto::v1::{self, Code, Failure, Queue, history_change, outcome, read_history, task};
+use gossamer_proto::v1::{self, Code, Failure, history_change, outcome, read_history, task};
 
 pub use buckets::Bucket;
 pub use gossamer_proto::history::VersionId;
@@ -42,6 +42,7 @@ pub use undo::{Purged, Undone};
 #[doc(hidden)]
 pub use unreadable::Unreadable;
 
+use crate::ask::EncodedTask;
 use crate::progress::Silent;
 use crate::retry::RetryBudget;
 use crate::{AskError, Client};
@@ -80,7 +81,7 @@ impl Client {
         let mut budget = self.budget(if operation.is_some() { &Silent } else { &*self.0.progress }, doing);
         let operation = Some(self.named_operation(operation, &mut budget).await?);
         let change = v1::ChangeHistory { operation, change: Some(v1::HistoryChange { kind: Some(kind) }) };
-        match self.ask_history(Queue::LeaderQueue, task::Kind::ChangeHistory(change), &mut budget).await? {
+        match self.ask_history(task::Kind::ChangeHistory(change), &mut budget).await? {
             outcome::Kind::HistoryChanged(changed) => Ok(changed),
             _ => Err(budget.nonsense("it was not changed and did not fail")),
         }
@@ -91,13 +92,13 @@ impl Client {
         kind: read_history::Kind,
         budget: &mut RetryBudget<'_>,
     ) -> Result<outcome::Kind, AskError> {
-        let task = task::Kind::ReadHistory(v1::ReadHistory { kind: Some(kind) });
+        let task = EncodedTask::from(task::Kind::ReadHistory(v1::ReadHistory { kind: Some(kind) }));
         let had_history = self.has_history();
-        match self.ask_history(Queue::ReadQueue, task.clone(), budget).await {
+        match self.ask_history(task.clone(), budget).await {
             Err(error) if error.code() == Some(Code::Refused) && !had_history => {
                 // Only the leader knows whether the cluster is just rising to the level. It answers once that has happened.
-                self.ask_history(Queue::LeaderQueue, task.clone(), budget).await?;
-                self.ask_history(Queue::ReadQueue, task, budget).await
+                self.ask_history(task.clone().for_leader(), budget).await?;
+                self.ask_history(task, budget).await
             }
             answered => answered,
         }
@@ -106,11 +107,10 @@ impl Client {
     /// Sends a task that older nodes cannot read, and explains their answer.
     pub(crate) async fn ask_history(
         &self,
-        queue: Queue,
-        task: task::Kind,
+        task: impl Into<EncodedTask>,
         budget: &mut RetryBudget<'_>,
     ) -> Result<outcome::Kind, AskError> {
-        match self.ask(queue, task, budget).await {
+        match self.ask(task, budget).await {
             Err(error) if error.code() == Some(Code::Invalid) && !self.has_history() => {
                 Err(budget.failed(lacks_level(level::HISTORY)))
             }

@@ -10,7 +10,7 @@ use gossamer_proto::hash::Hash;
 use gossamer_proto::health::may_lack_content;
 use gossamer_proto::limits::RPC;
 use gossamer_proto::name::internal;
-use gossamer_proto::v1::{Code, Failure, HistoryCursor, ListLost, Queue, outcome, task};
+use gossamer_proto::v1::{Code, Failure, HistoryCursor, ListLost, outcome, task};
 
 use super::ListedVersion;
 use crate::progress::Silent;
@@ -111,7 +111,7 @@ impl Unreadable<'_> {
         let mut budget = self.0.budget(&*self.0.0.progress, DOING.to_owned());
         budget.only_asks = true;
         let list = task::Kind::ListLost(ListLost { after, skips_unheard: true, chunks_after });
-        self.0.ask_history(Queue::LeaderQueue, list, &mut budget).await
+        self.0.ask_history(list, &mut budget).await
     }
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use gossamer_proto::name;
-use gossamer_proto::v1::{self, Queue, outcome, read_history, read_past, task, view};
+use gossamer_proto::v1::{self, outcome, read_history, read_past, task, view};
 
 use super::{Moment, VersionId};
 use crate::retry::RetryBudget;
@@ -67,13 +67,13 @@ impl Client {
         let task = match kind {
             _ if self.reads_past() => {
                 let past = v1::ReadPast { view: self.1.as_deref().copied(), kind: Some(kind) };
-                return self.ask_history(Queue::ReadQueue, task::Kind::ReadPast(past), budget).await;
+                return self.ask_history(task::Kind::ReadPast(past), budget).await;
             }
             read_past::Kind::Read(read) => task::Kind::Read(read),
             read_past::Kind::ReadMany(many) => task::Kind::ReadMany(many),
             read_past::Kind::List(list) => task::Kind::List(list),
         };
-        Ok(self.ask(Queue::ReadQueue, task, budget).await?.kind)
+        Ok(self.ask(task, budget).await?.kind)
     }
 
     /// Returns a page of names as this client sees them, and whether there may be more. Only the last page is shorter than asked for.

@@ -1,6 +1,6 @@
 //! Reads child keys and passwords. A key that does not own everything sees only its own.
 
-use gossamer_proto::v1::{ChildKind, KeyLogins, Queue, ReadLogins, outcome, task};
+use gossamer_proto::v1::{ChildKind, KeyLogins, ReadLogins, outcome, task};
 use serde::Serialize;
 
 use super::{ChildId, PasswordHash};
@@ -82,11 +82,7 @@ impl Client {
 
     async fn read_logins(&self, doing: &str, read: ReadLogins) -> Result<Vec<KeyLogins>, AskError> {
         let mut budget = self.budget(&*self.0.progress, doing.to_owned());
-        match self
-            .ask(Queue::ReadQueue, task::Kind::ReadLogins(read), &mut budget)
-            .await
-            .map(|answer| answer.kind)
-        {
+        match self.ask(task::Kind::ReadLogins(read), &mut budget).await.map(|answer| answer.kind) {
             Ok(outcome::Kind::Logins(list)) => Ok(list.keys),
             Ok(_) => Err(budget.nonsense("no logins in the answer")),
             // A node does not know this request, so the cluster is below the level that has logins.

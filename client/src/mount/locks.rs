@@ -1,6 +1,6 @@
 //! Questions about file locks, which take no lease.
 
-use gossamer_proto::v1::{self, Queue, outcome, task};
+use gossamer_proto::v1::{self, outcome, task};
 
 use super::{Inode, MountError};
 use crate::Client;
@@ -16,8 +16,7 @@ pub(super) async fn ask_leader(
     let mut budget = client.mount_budget();
     budget.only_asks = true;
     let task = task::Kind::ReadMounts(v1::ReadMounts { question: Some(question.clone()) });
-    let outcome::Kind::Mounts(states) = client.ask_history(Queue::LeaderQueue, task, &mut budget).await?
-    else {
+    let outcome::Kind::Mounts(states) = client.ask_history(task, &mut budget).await? else {
         return Err(MountError::nonsense("no mounts in the answer"));
     };
     if let Some(answer) = states.answer {

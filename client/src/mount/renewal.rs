@@ -5,9 +5,8 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use gossamer_proto::mount::TRUSTED_FOR;
-use gossamer_proto::v1::{self, Queue, outcome, task};
+use gossamer_proto::v1::{self, outcome, task};
 use gossamer_world::clock::Moment;
-use prost::Message;
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
 
@@ -78,10 +77,10 @@ impl Renewal {
         while !self.is_ended() {
             let _ = timeout(pause, self.due.notified()).await;
             let renewal = v1::RenewMount { session: id.0, answer: lock_answer.take() };
-            let task = v1::Task { kind: Some(task::Kind::RenewMount(renewal)) }.encode_to_vec().into();
+            let task = task::Kind::RenewMount(renewal).into();
             let sent = client.0.operations.now();
             // A later answer would confirm nothing.
-            let answer = client.attempt(Queue::LeaderQueue, &task, TRUSTED_FOR, &mut false, &[]).await;
+            let answer = client.attempt(&task, TRUSTED_FOR, &mut false, &[]).await;
             let has_leases = !lock(&self.leases).is_empty();
             pause = if has_leases { RETRY_PAUSE } else { LEASE_INTERVAL };
             match answer.map(|answer| answer.kind) {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::NAME_BYTES;
-use gossamer_proto::v1::{self, ChangeKind, FolderSnapshot, Queue, outcome, task};
+use gossamer_proto::v1::{self, ChangeKind, FolderSnapshot, outcome, task};
 use gossamer_proto::{mount, name};
 
 use super::cache::Cache;
@@ -223,7 +223,7 @@ impl Volume {
 
     async fn ask(&self, task: v1::LookUp) -> Result<Box<v1::LookedUp>, MountError> {
         let task = task::Kind::LookUp(v1::LookUp { folder: self.folder().to_owned(), ..task });
-        match self.client.ask_history(Queue::ReadQueue, task, &mut self.client.mount_budget()).await? {
+        match self.client.ask_history(task, &mut self.client.mount_budget()).await? {
             outcome::Kind::LookedUp(found) => Ok(found),
             _ => Err(MountError::nonsense("nothing was looked up")),
         }

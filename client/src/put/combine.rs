@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use gossamer_proto::level;
 use gossamer_proto::limits::{PUT_TOGETHER, PUT_TOGETHER_BYTES};
-use gossamer_proto::v1::{self, Code, Failure, PutMany, Queue, Task, outcome, put_outcome, task};
+use gossamer_proto::v1::{self, Code, Failure, PutMany, outcome, put_outcome, task};
 use prost::Message;
 use tokio::sync::oneshot;
 
@@ -76,7 +76,7 @@ impl Client {
                 other => failed = other.and_then(Result::err),
             }
         }
-        self.ask_after(failed, named_at, Queue::LeaderQueue, task::Kind::Put(put), budget).await
+        self.ask_after(failed, named_at, task::Kind::Put(put).into(), budget).await
     }
 
     async fn send_puts(self, request: OpenRequest<WaitingPut>) {
@@ -89,7 +89,7 @@ impl Client {
         let mut answers = Vec::new();
         if count > 1 {
             let puts = v1::Puts { puts }.encode_to_vec().into();
-            let task = Task { kind: Some(task::Kind::PutMany(PutMany { puts })) }.encode_to_vec().into();
+            let task = task::Kind::PutMany(PutMany { puts }).into();
             let all_dropped = async {
                 for attempt in &mut attempts {
                     attempt.closed().await;
@@ -98,7 +98,7 @@ impl Client {
             let answered = tokio::select! {
                 biased;
                 () = all_dropped => return,
-                answered = self.attempt(Queue::LeaderQueue, &task, time_left, &mut uncertain, &[]) => answered,
+                answered = self.attempt(&task, time_left, &mut uncertain, &[]) => answered,
             };
             match answered {
                 Ok(NodeAnswer { kind: outcome::Kind::PutOutcomes(many), node })

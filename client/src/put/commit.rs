@@ -6,7 +6,7 @@ use std::time::Duration;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::CHUNK_BYTES;
 use gossamer_proto::v1::{
-    Code, CommitWrite, Failure, HistoryRefusal, Missing, Operation, Queue, Written, outcome, task,
+    Code, CommitWrite, Failure, HistoryRefusal, Missing, Operation, Written, outcome, task,
 };
 
 use super::PutError;
@@ -141,12 +141,11 @@ impl Upload<'_> {
     }
 
     async fn try_commit(&mut self, commit: &CommitWrite) -> Result<NodeAnswer, Failure> {
-        let task = gossamer_proto::v1::Task { kind: Some(task::Kind::CommitWrite(commit.clone())) };
-        let task = prost::Message::encode_to_vec(&task).into();
+        let task = task::Kind::CommitWrite(commit.clone()).into();
         self.committing = true;
         let left = self.budget.left();
         self.budget.working = Some("the nodes are writing it to their disks");
-        let answered = self.put.client.ask_once(Queue::LeaderQueue, &task, left, &mut self.budget, &[]).await;
+        let answered = self.put.client.ask_once(&task, left, &mut self.budget, &[]).await;
         self.budget.working = None;
         answered
     }

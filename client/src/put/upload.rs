@@ -7,7 +7,7 @@ use bytes::Bytes;
 use futures_util::future::{Either, select};
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{CHUNK_BYTES, HASHES_INLINE};
-use gossamer_proto::v1::{Code, Failure, OpenWrite, Queue, Revision, outcome, task};
+use gossamer_proto::v1::{Code, Failure, OpenWrite, Revision, outcome, task};
 
 use super::keep::ArrivedChunks;
 use super::send::UploadTicket;
@@ -203,8 +203,7 @@ impl<'a> Upload<'a> {
         };
         // Opening changes nothing, so a lost answer leaves no doubt.
         let uncertain = self.budget.uncertain;
-        let answer =
-            self.put.client.ask(Queue::LeaderQueue, task::Kind::OpenWrite(open), &mut self.budget).await;
+        let answer = self.put.client.ask(task::Kind::OpenWrite(open), &mut self.budget).await;
         self.budget.uncertain = uncertain;
         let answered = answer.map_err(|error| self.put.failed(error))?;
         let outcome::Kind::Opened(opened) = answered.kind else {

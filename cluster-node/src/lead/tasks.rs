@@ -5,7 +5,7 @@ use std::sync::Arc;
 use gossamer_proto::limits::RPC;
 use gossamer_proto::rights::MEMBER;
 use gossamer_proto::v1::{self, Code, outcome, task};
-use gossamer_proto::{level, operation};
+use gossamer_proto::{level, read_tasks};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -95,21 +95,7 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
         task::Kind::SendFile(send) => {
             Box::pin(neighbours::send(&lead.neighbours, send, claim.by, claim.deadline)).await
         }
-        task::Kind::Read(_)
-        | task::Kind::ReadMany(_)
-        | task::Kind::ReadPast(_)
-        | task::Kind::Serve(_)
-        | task::Kind::LookUp(_)
-        | task::Kind::List(_)
-        | task::Kind::Watch(_)
-        | task::Kind::ReadSettings(_)
-        | task::Kind::ReadRoots(_)
-        | task::Kind::ReadBackups(_)
-        | task::Kind::ReadKeys(_)
-        | task::Kind::ReadLogins(_)
-        | task::Kind::ReadNotes(_)
-        | task::Kind::ReadPublished(_)
-        | task::Kind::ReadNeighbours(_) => definite(Code::Invalid, "reads belong in the read queue"),
+        read_tasks!() => definite(Code::Invalid, "reads belong in the read queue"),
     }
 }
 
@@ -139,7 +125,7 @@ async fn refusal(lead: &Lead, by: u64, task: &task::Kind) -> Option<Answer> {
 /// Returns the task with the requester in its operation, whatever the client wrote there. At levels without keys, every requester counts as
 /// a member.
 fn with_requester(lead: &Lead, by: u64, mut task: task::Kind) -> task::Kind {
-    if let Some(operation) = operation::of(&mut task) {
+    if let Some(operation) = task.operation_mut() {
         let has_keys = || lead.node.catalogue.level() >= level::CLIENT_KEYS;
         operation.by = if by != MEMBER && has_keys() { by } else { MEMBER };
     }

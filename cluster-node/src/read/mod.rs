@@ -31,6 +31,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use gossamer_proto::leader_tasks;
 use gossamer_proto::limits::{READ_CREDITS, READ_TOGETHER};
 use gossamer_proto::rights::MEMBER;
 use gossamer_proto::v1::{self, Code, task};
@@ -98,21 +99,12 @@ async fn take<R: ReadIndex>(
     }
 }
 
+/// Whether a claim waits for a read barrier. All reads do, with two exceptions.
 fn looks_up(claim: &Claim) -> bool {
-    use task::Kind::{
-        List, Read, ReadHistory, ReadKeys, ReadLogins, ReadMany, ReadNeighbours, ReadNotes, ReadPast,
-        ReadPublished, ReadRoots, ReadSettings, Serve, Watch,
-    };
-    match claim.task {
-        Read(_) | ReadMany(_) | List(_) | ReadPublished(_) | Watch(_) | ReadPast(_) | ReadHistory(_) => true,
-        ReadSettings(_) | ReadRoots(_) | ReadNeighbours(_) | ReadKeys(_) | ReadLogins(_) | ReadNotes(_) => {
-            true
-        }
-        task::Kind::LookUp(_) => true,
-        // A node that lags behind would refuse a new key, and judge by an earlier version of the file.
-        Serve(_) => claim.by != MEMBER,
-        _ => false,
-    }
+    // For a key, a node that lags behind would refuse a new one, and judge by an earlier version of the file.
+    let is_chunks_for_member = claim.by == MEMBER && matches!(claim.task, task::Kind::Serve(_));
+    let is_backups = matches!(claim.task, task::Kind::ReadBackups(_));
+    claim.task.queue() == v1::Queue::ReadQueue && !is_chunks_for_member && !is_backups
 }
 
 /// Returns the number of reads that a task stands for.
@@ -235,7 +227,7 @@ impl Server {
                 || unavailable("this node has not read the registry yet"),
                 |known| Answer::Done(v1::outcome::Kind::Neighbours(known)),
             ),
-            _ => definite(Code::Invalid, "this task does not belong in the read queue"),
+            leader_tasks!() => definite(Code::Invalid, "this task does not belong in the read queue"),
         }
     }
 }
