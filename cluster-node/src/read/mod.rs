@@ -99,12 +99,11 @@ async fn take<R: ReadIndex>(
     }
 }
 
-/// Whether a claim waits for a read barrier. All reads do, with two exceptions.
+/// Whether a claim waits for a read barrier. Every read does, except a member's request for chunks.
 fn looks_up(claim: &Claim) -> bool {
-    // For a key, a node that lags behind would refuse a new one, and judge by an earlier version of the file.
-    let is_chunks_for_member = claim.by == MEMBER && matches!(claim.task, task::Kind::Serve(_));
-    let is_backups = matches!(claim.task, task::Kind::ReadBackups(_));
-    claim.task.queue() == v1::Queue::ReadQueue && !is_chunks_for_member && !is_backups
+    // A node that lags behind would refuse a new key, and judge by an earlier version of the file.
+    let is_exempt = claim.by == MEMBER && matches!(claim.task, task::Kind::Serve(_));
+    claim.task.queue() == v1::Queue::ReadQueue && !is_exempt
 }
 
 /// Returns the number of reads that a task stands for.
@@ -243,6 +242,15 @@ pub(crate) fn backups(catalogue: &Catalogue) -> Answer {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// A node that lags behind must not answer with the backup jobs as they were.
+    #[test]
+    fn backup_jobs_are_read_after_a_barrier() {
+        let (answers, _answered) = mpsc::channel(2);
+        let waits = |task| looks_up(&Claim::new(0, task, Instant::now(), 0, answers.clone()));
+        assert!(waits(task::Kind::ReadBackups(v1::ReadBackups {})));
+        assert!(!waits(task::Kind::Serve(v1::Serve::default())));
+    }
 
     /// Single reads share a thread. Tasks with many names do not wait for each other, because on a slow disk that would take long.
     #[test]
