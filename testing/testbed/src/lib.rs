@@ -2,7 +2,8 @@
 //!
 //! # Layout
 //! - `cluster`: queue servers and nodes on loopback; `server`: one such process; `address`: ports for these processes
-//! - [`lab`]: hosts on a LAN of network namespaces, and their processes
+//! - `loopback`: hosts for servers with a token, on a loopback of the test's own; `isolation`: gives a test that loopback
+//! - [`lab`]: hosts on a LAN of network namespaces, and their processes; `host_folder`: the files of a host of either kind
 //! - `need`: probes what a test needs, and skips the test without it
 //! - `program`: the program under test as a command, and how it ended
 //! - `wait`: waits for what a test expects; `output`: what tests print
@@ -10,7 +11,7 @@
 //!
 //! # Invariants
 //! - Each test chooses the program to run. Tests of `cli` get its path from cargo; other tests use [`built_program`].
-//! - Dropping a cluster or a lab ends its processes and removes its files. If the test has failed, the last lines of the logs are printed
+//! - Dropping a cluster, a loopback or a lab ends its processes and removes its files. If the test has failed, the last lines of the logs are printed
 //!   first.
 //!
 //! # What it does not guarantee
@@ -19,7 +20,10 @@
 
 mod address;
 mod cluster;
+mod host_folder;
+mod isolation;
 pub mod lab;
+mod loopback;
 mod need;
 mod output;
 mod program;
@@ -29,6 +33,8 @@ mod written;
 
 pub use address::address;
 pub use cluster::{Cluster, Machine, RESERVE_MIB, Who};
+pub use host_folder::HostFolder;
+pub use loopback::Loopback;
 pub use need::{Need, Unmet, install, lacks};
 pub use output::say;
 pub use program::{CommandResult, built_program, command, finish};

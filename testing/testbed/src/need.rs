@@ -14,6 +14,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::sync::{Arc, Mutex, OnceLock};
 
+use crate::isolation;
 use crate::output::say;
 
 /// The script that tries what the kernel allows.
@@ -24,6 +25,8 @@ const CHECKOUT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 /// Something that not every machine, user or run has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Need {
+    /// Namespaces that need no privileges, for hosts on a [`Loopback`](crate::Loopback).
+    UserNamespaces,
     /// Hosts in network namespaces, with firewalls and slow links: a [`Lab`](crate::lab::Lab).
     Lab,
     /// IPv6 in a lab.
@@ -101,6 +104,7 @@ impl Need {
             Need::Container => &["container"],
             Need::NoSystemd => &["no-systemd"],
             Need::Program(name) => &["program", name],
+            Need::UserNamespaces => return run(isolation::SCRIPT, &["true"]),
             Need::Download(script) => return run(&format!("{CHECKOUT}/{script}"), &[]),
             Need::Releases => return variable("GOSSAMER_RELEASES"),
             Need::LongRun => return variable("GOSSAMER_LONG"),
@@ -117,6 +121,7 @@ impl Need {
 impl Display for Need {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
+            Need::UserNamespaces => "user namespaces, with iproute2",
             Need::Lab => "the right to make network namespaces, with iproute2 and iptables",
             Need::Ipv6 => "IPv6 in network namespaces",
             Need::Tunnels => "the right to make TUN devices",

@@ -7,24 +7,23 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, ensure};
 
 pub use process::Process;
 
-use crate::output::{print_tail, say};
+use crate::host_folder::{HostFolder, print_log_tails};
+use crate::output::say;
 use crate::program::{CommandResult, command, finish};
-use crate::wait::WAIT_TIMEOUT;
 
 /// The path of the script.
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../deploy/lan-lab/lab");
 
 /// Timeout for a command on a host: twice the longest timeout that a test passes to a command.
-const RUN_TIMEOUT: Duration = Duration::from_secs(120);
+pub(crate) const RUN_TIMEOUT: Duration = Duration::from_secs(120);
 /// The exit code of `timeout` if it had to kill the command.
-const KILLED_EXIT_CODE: i32 = 137;
+pub(crate) const KILLED_EXIT_CODE: i32 = 137;
 
 /// A host of a lab, by its number: `h1` is the first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -102,32 +101,22 @@ impl Lab {
 
     /// The last process that was started under this name on a host.
     pub fn process(&self, host: impl Display, name: &str) -> anyhow::Result<Process> {
-        let file = self.path(&host).join("run").join(format!("{name}.pid"));
-        let pid = fs::read_to_string(&file).with_context(|| format!("{name} never ran in {host}"))?;
-        Ok(Process::new(pid.trim().parse()?))
+        self.host_folder(host).process(name)
     }
 
     /// The output of a background program so far, on standard output and standard error.
     pub fn log(&self, host: impl Display, name: &str) -> String {
-        let file = self.path(host).join("log").join(format!("{name}.log"));
-        fs::read(file).map(|text| String::from_utf8_lossy(&text).into_owned()).unwrap_or_default()
+        self.host_folder(host).log(name)
     }
 
     /// The token that the first `gossamer up` on a host prints for the other hosts; waits until it is printed.
     pub fn token(&self, host: impl Display) -> anyhow::Result<String> {
-        let (process, began) = (self.process(&host, "up")?, Instant::now());
-        loop {
-            let is_alive = process.is_alive();
-            let log = self.log(&host, "up");
-            let line = log.lines().find_map(|line| line.strip_prefix("gossamer up --token "));
-            // The line is complete only if it ends with a newline.
-            if let Some(token) = line.filter(|token| log.contains(&format!("{token}\n"))) {
-                return Ok(token.to_owned());
-            }
-            ensure!(is_alive, "`gossamer up` on {host} ended: {log}");
-            ensure!(began.elapsed() < WAIT_TIMEOUT, "no token from {host}: {log}");
-            sleep(Duration::from_millis(20));
-        }
+        self.host_folder(host).token()
+    }
+
+    /// A host's files.
+    pub fn host_folder(&self, host: impl Display) -> HostFolder {
+        HostFolder(self.path(host))
     }
 
     /// A host's folder, which contains `data`, `log` and others.
@@ -162,14 +151,7 @@ impl Lab {
             Ok(hosts) => eprintln!("{hosts}"),
             Err(error) => eprintln!("{error:#}"),
         }
-        let entries = |folder: &Path| fs::read_dir(folder).into_iter().flatten().flatten();
-        let hosts = entries(&self.folder.join(&self.name));
-        let mut logs: Vec<PathBuf> =
-            hosts.flat_map(|host| entries(&host.path().join("log"))).map(|log| log.path()).collect();
-        logs.sort();
-        for log in logs {
-            print_tail(&log.display().to_string(), &fs::read_to_string(&log).unwrap_or_default());
-        }
+        print_log_tails(&self.folder.join(&self.name));
     }
 }
 
