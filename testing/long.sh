@@ -41,11 +41,11 @@ long_releases() {
         [ -n "${GOSSAMER_RELEASES:-}" ] || testing/testbed/release $commit target/releases
     done
     GOSSAMER_RELEASES=$(readlink -e "${GOSSAMER_RELEASES:-target/releases}") \
-        suite gossamer --test it -- lan::releases:: lan::rise:: lan::relays::beside lan::copies::in_an lan::undo::in_an
+        suite gossamer --test it -- lan::releases:: lan::rise:: lan::relays::beside copies::in_an history::keys::in_an backup::released::
 }
 
 long_sizes() {
-    GOSSAMER_LONG=1 suite gossamer --test it -- lan::copies::a_
+    GOSSAMER_LONG=1 suite gossamer --test it -- copies::a_
     GOSSAMER_CHANGES=20000 suite gossamer --test it -- watch::replay
     GOSSAMER_NAMES=100000 GOSSAMER_FILM=5000 suite gossamer --test it -- page:: --nocapture
 }

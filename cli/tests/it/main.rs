@@ -2,20 +2,26 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod access;
+mod backup;
 mod certificates;
 mod cluster;
 mod content;
+mod copies;
+mod disks;
 mod drip;
 mod faults;
 mod front_ends;
 mod history;
 mod hooks;
+mod hosts;
 mod lan;
 mod membership;
 mod monitoring;
 mod page;
 mod program;
 mod random;
+mod released_backups;
 mod rescue;
 mod s3;
 mod terminal;

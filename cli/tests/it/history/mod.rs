@@ -1,5 +1,6 @@
-//! Undo, rollback, snapshots and `--at`. Tests with keys and released programs are in `lan::undo`.
+//! Undo, rollback, snapshots and `--at`.
 
+mod keys;
 mod moments;
 mod rollback;
 mod settings;

@@ -3,13 +3,6 @@
 use super::lab::Lab;
 use crate::cluster::wait;
 
-/// The whole answer of the HTTP port of `host`.
-pub(super) fn http_get(lab: &Lab, host: &str, path: &str) -> String {
-    let request = format!(r"GET {path} HTTP/1.0\r\nhost: localhost\r\n\r\n");
-    let script = format!("exec 3<>/dev/tcp/127.0.0.1/4069 && printf '{request}' >&3 && cat <&3");
-    lab.run(host, &["bash", "-c", &script]).text()
-}
-
 /// Ports that another program has are warnings. Data ports behind firewalls stop uploads, so the cluster is not ready.
 #[test]
 fn ports() {
@@ -25,7 +18,7 @@ fn ports() {
     let all_show = |concern: &str, is_fine: bool| {
         let (code, state) = if is_fine { ("200 OK", "warning") } else { ("503 Service", "bad") };
         let shows = |path, parts: &[&str]| {
-            let answer = http_get(&lab, "h2", path).to_lowercase();
+            let answer = lab.http_get("h2", path).to_lowercase();
             parts.iter().all(|part| answer.contains(&part.to_lowercase()))
         };
         wait(concern, || {

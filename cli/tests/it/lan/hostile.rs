@@ -5,9 +5,8 @@ use std::fs;
 
 use serde_json::Value;
 
-use super::clients::Clients;
 use super::flood;
-use super::lab::Lab;
+use super::lab::{Clients, Lab};
 use super::say;
 use crate::cluster::wait;
 

@@ -6,8 +6,7 @@ use std::path::PathBuf;
 use gossamer_proto::token::Token;
 use serde_json::json;
 
-use super::clients::Clients;
-use super::lab::{Lab, RESERVE_MIB};
+use super::lab::{Clients, Lab, RESERVE_MIB};
 use crate::cluster::{wait, wait_lasting};
 use crate::program::PROGRAM;
 

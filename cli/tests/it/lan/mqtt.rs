@@ -5,8 +5,7 @@ use std::fs;
 
 use gossamer_testbed::{Need, lacks};
 
-use super::clients::Clients;
-use super::lab::Lab;
+use super::lab::{Clients, Lab};
 use crate::cluster::{wait, wait_lasting};
 use crate::content;
 use crate::program::CommandResult;

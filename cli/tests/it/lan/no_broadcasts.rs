@@ -2,8 +2,7 @@
 
 use gossamer_testbed::{Need, lacks};
 
-use super::clients::Clients;
-use super::lab::Lab;
+use super::lab::{Clients, Lab};
 use crate::cluster::wait;
 use crate::content::MIB;
 

@@ -1,7 +1,6 @@
 //! Power failures of all machines at once.
 
-use super::clients::Clients;
-use super::lab::Lab;
+use super::lab::{Clients, Lab};
 use super::say;
 use crate::content::MIB;
 use crate::random::SplitMix;

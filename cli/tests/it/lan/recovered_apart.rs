@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use super::health::http_get;
 use super::lab::Lab;
 use crate::cluster::wait;
 
@@ -41,7 +40,7 @@ fn majority_goes_on() {
         if round == 0 {
             for host in ["h1", "h3"] {
                 wait("the page to report both clusters", || {
-                    let page = http_get(&lab, host, "/api/cluster");
+                    let page = lab.http_get(host, "/api/cluster");
                     page.contains(r#""state":"bad","sentence":"Two clusters"#).then_some(())
                 });
             }

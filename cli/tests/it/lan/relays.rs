@@ -8,10 +8,9 @@ use gossamer_proto::level;
 use gossamer_testbed::{Need, lacks};
 use serde_json::Value;
 
-use super::clients::Clients;
-use super::lab::Lab;
-use super::releases::{Release, level_of};
+use super::lab::{Clients, Lab};
 use crate::cluster::{wait, wait_lasting};
+use crate::hosts::{Release, level_of};
 
 /// The host of all clients. Machines have lower numbers, and relays higher ones.
 const CLIENT: &str = "h4";

@@ -1,22 +1,16 @@
 //! Compatibility with released programs: their data folders can be opened, and their nodes run in one cluster with new ones.
-//! `GOSSAMER_RELEASES` names a folder that contains `NAME-gossamer.zst` and `NAME-folders.tar.zst` for each release. The archive has
-//! data folders `h1`, `h2`, …, the cluster's `token`, and the output of `ls -r --json` and `config --json` in `files.jsonl` and
-//! `config.jsonl`. From level 2 on, it also has `reader-key`, `ended-key` and `s3-secret`; from level 3 on, `roots.pem`, and a `backup`
-//! with its `backup-key`. `testing/testbed/release` makes both files.
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::Path;
 
-use gossamer_proto::level::{self, HIGHEST, LEVELS};
+use gossamer_proto::level::{self, HIGHEST};
 use gossamer_testbed::{Need, lacks};
 use serde_json::Value;
 
-use super::clients::Clients;
-use super::gateway::Gateway;
-use super::lab::Lab;
+use super::lab::{Clients, Lab};
 use crate::cluster::wait;
+use crate::hosts::{Gateway, Release, level_of};
 
 /// A machine without a node, for the clients.
 const CLIENT: &str = "h5";
@@ -35,54 +29,12 @@ fn opened_whole_and_side_by_side() {
     }
 }
 
-/// A released program, and the data folders that it left.
-pub(super) struct Release {
-    folder: PathBuf,
-    name: String,
-}
-
-impl Release {
-    /// All releases. If `GOSSAMER_RELEASES` is not set, skips the test and returns none.
-    pub(super) fn all() -> Vec<Release> {
-        if lacks(&[Need::Releases, Need::Lab, Need::Program("zstd")]) {
-            return Vec::new();
-        }
-        let folder = PathBuf::from(std::env::var_os("GOSSAMER_RELEASES").unwrap());
-        let names =
-            fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
-        let names = names.filter_map(|name| name.strip_suffix("-folders.tar.zst").map(str::to_owned));
-        let releases: Vec<Release> = names.map(|name| Release { folder: folder.clone(), name }).collect();
-        assert!(!releases.is_empty(), "no release in {}", folder.display());
-        releases
-    }
-
-    /// Unpacks the program into a folder. Returns its path.
-    pub(super) fn program(&self, into: &Path) -> String {
-        let program = into.join("gossamer");
-        let packed = self.folder.join(format!("{}-gossamer.zst", self.name));
-        run(Command::new("zstd").arg("-dq").arg(packed).arg("-o").arg(&program));
-        run(Command::new("chmod").arg("+x").arg(&program));
-        program.to_str().unwrap().to_owned()
-    }
-
-    fn unpack_folders(&self, into: &Path) {
-        let packed = self.folder.join(format!("{}-folders.tar.zst", self.name));
-        run(Command::new("tar").current_dir(into).args(["-I", "zstd -d --long=30", "-xf"]).arg(packed));
-    }
-}
-
-/// The highest level of a released program.
-pub(super) fn level_of(program: &str) -> u32 {
-    let version = String::from_utf8(Command::new(program).arg("--version").output().unwrap().stdout).unwrap();
-    LEVELS.iter().find(|level| version.contains(level.program)).expect("a released version").number
-}
-
 fn open(lab: &Lab, left: &Path, released: &str) {
     let machines: Vec<String> = (1..5).map(|number| format!("h{number}")).collect();
     for machine in &machines {
         let data = lab.path(machine).join("data");
         fs::remove_dir(&data).unwrap();
-        run(Command::new("mv").arg(left.join(machine)).arg(&data));
+        fs::rename(left.join(machine), &data).unwrap();
         lab.up(machine, &["--s3"]);
     }
     let token = fs::read_to_string(left.join("token")).unwrap().trim().to_owned();
@@ -184,14 +136,14 @@ fn assert_access_kept(lab: &Lab, clients: &Clients<'_>, left: &Path) {
 /// S3 clients find the settings of the bucket, the metadata of objects, and both uploads in parts.
 fn assert_objects_kept(lab: &Lab, host: &str, left: &Path) {
     let secret = fs::read_to_string(left.join("s3-secret")).unwrap();
-    let app = Gateway { lab, host, login: Some(format!("app:{}", secret.trim())) };
+    let app = Gateway { hosts: lab, host, login: Some(format!("app:{}", secret.trim())) };
     for (gateway, path, expected) in [
         (&app, "objects?cors=", "<AllowedOrigin>https://example.org<"),
         (&app, "objects?lifecycle=", "<Days>30<"),
         (&app, "objects/tagged?tagging=", "<Key>a</Key><Value>1<"),
         (&app, "objects?prefix=joined", "-2&quot;</ETag><Size>10485760<"),
         (&app, "objects?uploads=", "<Key>unfinished<"),
-        (&Gateway { lab, host, login: None }, "objects/tagged", "x-amz-meta-colour: red"),
+        (&Gateway { hosts: lab, host, login: None }, "objects/tagged", "x-amz-meta-colour: red"),
     ] {
         let answer = gateway.request("GET", path, &[]);
         assert!(answer.contains(expected), "{path}: {answer}");
@@ -205,7 +157,7 @@ fn assert_past_kept(lab: &Lab, clients: &Clients<'_>, host: &str, left: &Path) {
     let versions = clients.run(CLIENT, &["ls", "--versions", "--json", "versions/public/locked"]).ok().json();
     let locked = versions.iter().filter(|version| !version["lock"].is_null());
     assert_eq!((versions.len(), locked.count()), (2, 1), "{versions:?}");
-    Gateway { lab, host, login: None }.request("GET", "versions/public/locked", &[]);
+    Gateway { hosts: lab, host, login: None }.request("GET", "versions/public/locked", &[]);
 
     let [target, key] = ["backup", "backup-key"].map(|name| left.join(name).display().to_string());
     clients.run(CLIENT, &["backup", "check", &target, "--key-file", &key]).ok();
@@ -239,10 +191,4 @@ fn lines(path: &Path) -> Vec<Value> {
 
 fn texts(lines: &[Value]) -> BTreeSet<String> {
     lines.iter().map(Value::to_string).collect()
-}
-
-#[track_caller]
-fn run(command: &mut Command) {
-    let status = command.status().unwrap_or_else(|error| panic!("{command:?}: {error}"));
-    assert!(status.success(), "{command:?}: {status}");
 }

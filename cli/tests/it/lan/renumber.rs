@@ -1,7 +1,6 @@
 //! A new router that assigns different addresses.
 
-use super::clients::Clients;
-use super::lab::Lab;
+use super::lab::{Clients, Lab};
 use crate::content::MIB;
 
 const HOSTS: [&str; 3] = ["h1", "h2", "h3"];

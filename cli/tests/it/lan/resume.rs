@@ -4,8 +4,7 @@ use std::fs;
 use std::thread::sleep;
 use std::time::Duration;
 
-use super::clients::Clients;
-use super::lab::Lab;
+use super::lab::{Clients, Lab};
 use super::say;
 use crate::content::{self, MIB};
 use crate::random::SplitMix;

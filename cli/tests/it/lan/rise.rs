@@ -10,12 +10,11 @@ use gossamer_proto::level::{self, HIGHEST};
 use gossamer_proto::v1::Access;
 use gossamer_testbed::{Need, lacks};
 
-use super::clients::Clients;
-use super::lab::{Lab, RESERVE_MIB};
-use super::releases::{Release, level_of};
+use super::lab::{Clients, Lab, RESERVE_MIB};
 use super::{say, sniffed};
 use crate::cluster::wait;
 use crate::content::{self, MIB};
+use crate::hosts::{Release, level_of};
 use crate::program::CommandResult;
 
 /// The machines with nodes.

@@ -5,8 +5,7 @@ use std::fs;
 use gossamer_proto::token::Token;
 use gossamer_testbed::{Need, lacks};
 
-use super::clients::Clients;
-use super::lab::Lab;
+use super::lab::{Clients, Lab};
 use crate::cluster::wait;
 use crate::content::MIB;
 

@@ -1,56 +1,9 @@
-//! How `gossamer up` treats tokens and used folders.
+//! What other users of a machine and other machines of a LAN learn about a token.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
 use super::lab::{FOLDER_PREFIX, Lab};
-use crate::cluster::wait;
-
-/// A machine never founds a cluster if it was given a token, however long no other machine answers, nor if its folder
-/// was used before and its token is missing. A restart needs no options. Invalid options end with exit code 2, and a
-/// token that does not match the folder with 6.
-#[test]
-fn who_founds() {
-    let Some(lab) = Lab::start(2) else { return };
-    let clients = lab.found("h1", "lab");
-    let cluster = clients.wait_voters("h1", 1)["cluster_id"].clone();
-    clients.put("h1", "tokens/one", 1, 100_000);
-    lab.call(&["kill", "h1"]);
-
-    clients.up(&["h2"]);
-    let alone = clients.run("h2", &["put", "/etc/hostname", "tokens/two", "--timeout", "4s"]);
-    assert_eq!(alone.code, 5, "{}", alone.stderr);
-    assert!(!lab.log("h2", "up").contains("founded=true") && lab.path("h2").join("data/token").exists());
-
-    lab.up("h1", &[]);
-    assert_eq!(clients.wait_voters("h2", 1)["cluster_id"], cluster);
-    clients.check("h2", "tokens/one", 1, 100_000);
-    wait("the second machine to be a member", || (clients.nodes("h1").len() == 2).then_some(()));
-
-    lab.call(&["kill", "h2"]);
-    let folder = lab.path("h2").join("data");
-    let up = |args: &[&str]| {
-        let up = ["gossamer", "up", "--dir", folder.to_str().unwrap()];
-        lab.run("h2", &[&up[..], args].concat())
-    };
-    let other = clients.token.replacen("lab", "bal", 1);
-    assert!(up(&["--token", &other]).exit(2).stderr.contains("wrong letter"));
-    up(&["--insecure"]).exit(2);
-    let other = gossamer_proto::token::Token::draw("lab", &gossamer_world::random::Kernel).unwrap();
-    assert!(up(&["--token", &other.to_string()]).exit(6).stderr.contains("belongs to cluster lab"));
-    let saved = fs::read(folder.join("token")).unwrap();
-    lab.run("h2", &["gossamer", "queue", "--dir", folder.to_str().unwrap(), "--token", &other.to_string()])
-        .exit(6);
-    assert_eq!(fs::read(folder.join("token")).unwrap(), saved);
-    fs::remove_file(folder.join("token")).unwrap();
-    assert!(up(&[]).exit(2).stderr.contains("gossamer token"));
-    assert!(up(&["--token", &other.to_string()]).exit(6).stderr.contains("belongs to cluster lab"));
-    assert!(!folder.join("token").exists(), "a wrong token does not take the place of the lost one");
-    // A token that is given again is stored again.
-    clients.up(&["h2"]);
-    clients.id("h1", "h2");
-    assert!(folder.join("token").exists());
-}
 
 /// Another user of a machine that was started with `--token` finds the token neither in the process list nor in the data folder.
 #[test]

@@ -1,9 +1,13 @@
 //! Which nodes vote: settings, removed nodes, and replaced voters.
 
+mod copied_folder;
 mod generations;
+mod machine_names;
 mod remove;
+mod replaced;
 mod settings;
 mod tree;
+mod wrong_clock;
 
 use crate::cluster::{Cluster, Who};
 

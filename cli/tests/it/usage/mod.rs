@@ -23,12 +23,13 @@ mod not_utf8;
 mod refusals;
 mod removing;
 mod rights;
-pub(crate) mod service;
+mod service;
 mod sizes;
 mod stat;
 mod status;
 mod streams;
 mod typed;
+mod up_as_service;
 
 use std::ffi::OsStr;
 use std::io::Write;

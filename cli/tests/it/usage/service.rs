@@ -11,7 +11,7 @@ use crate::program::PROGRAM;
 
 /// Returns the next messages, up to the first one that begins with `wanted`.
 #[track_caller]
-pub(crate) fn receive_until(supervisor: &UnixDatagram, wanted: &str) -> Vec<String> {
+pub(super) fn receive_until(supervisor: &UnixDatagram, wanted: &str) -> Vec<String> {
     let mut heard: Vec<String> = Vec::new();
     while !heard.last().is_some_and(|last| last.starts_with(wanted)) {
         let mut message = [0; 4096];

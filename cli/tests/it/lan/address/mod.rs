@@ -7,8 +7,7 @@ mod trust;
 
 use gossamer_testbed::{Need, lacks};
 
-use super::clients::Clients;
-use super::lab::Lab;
+use super::lab::{Clients, Lab};
 use crate::cluster::wait_lasting;
 use crate::program::CommandResult;
 

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::super::clients::Clients;
+use super::super::lab::Clients;
 use super::super::lab::Lab;
 use super::World;
 use crate::cluster::{wait, wait_lasting};

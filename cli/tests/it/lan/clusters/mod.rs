@@ -11,8 +11,7 @@ use std::fs;
 
 use serde_json::Value;
 
-use super::clients::Clients;
-use super::lab::Lab;
+use super::lab::{Clients, Lab};
 use crate::cluster::{wait, wait_lasting};
 use crate::program::CommandResult;
 

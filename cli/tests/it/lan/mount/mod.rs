@@ -1,5 +1,7 @@
 //! Mounts of a cluster of three, with a limited key. `gateways/mount/tests/check` runs other people's suites on them, under faults.
 
+mod folder_back;
+
 use gossamer_testbed::{Need, lacks};
 
 use super::lab::Lab;

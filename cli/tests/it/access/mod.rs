@@ -1,0 +1,8 @@
+//! Who gets in: tokens and keys, and how they end.
+
+mod hidden;
+mod keys;
+pub(crate) mod new_token;
+mod revoked;
+mod tokens;
+mod wrong_token;
