@@ -206,10 +206,10 @@ fn until() {
     let Some(hosts) = Hosts::on_loopback(2) else { return };
     let clients = start_cluster(&hosts, &[]);
     clients.put("h2", "trips/note", 1, 100);
-    let soon = humantime::format_rfc3339_seconds(SystemTime::now() + Duration::from_secs(15)).to_string();
-    let anna = clients.add_key("h1", &["anna", "--read", "/", "--until", &soon]);
-    anna.check("h2", "trips/note", 1, 100);
-    clients.run("h2", &["key", "add", "anna", "--read", "trips/"]).exit(4);
+    // Nothing can be said of a key whose date has passed before a busy machine has used it. The next key then lasts longer.
+    let anna =
+        [3, 12, 48].into_iter().find_map(|seconds| use_until(&hosts, &clients, Duration::from_secs(seconds)));
+    let anna = anna.expect("a key that was used before its date");
     wait("the key to end", || (anna.run("h2", &["ls"]).code == 6).then_some(()));
     let next = clients.add_key("h1", &["anna", "--write", "trips/"]);
     next.run("h2", &["cat", "trips/note"]).exit(6);
@@ -219,4 +219,27 @@ fn until() {
     let with_id = |name: &str| clients.run("h2", &["key", "add", name, "--id", "app", "--read", "trips/"]);
     with_id("ben").ok();
     with_id("cora").fails(2, "a key with the id app already");
+}
+
+/// Adds the key `anna` for so long, and asserts that it works and that its name is taken. Returns None if its date came first.
+fn use_until<'hosts>(
+    hosts: &'hosts Hosts,
+    clients: &Clients<'_>,
+    lifetime: Duration,
+) -> Option<Clients<'hosts>> {
+    let until = humantime::format_rfc3339_seconds(SystemTime::now() + lifetime).to_string();
+    let added = clients.run("h1", &["key", "add", "anna", "--read", "/", "--until", &until]);
+    let anna = Clients::new(hosts, added.text().trim().to_owned());
+    let read = anna.run("h2", &["cat", "trips/note"]);
+    let namesake = clients.run("h2", &["key", "add", "anna", "--read", "trips/"]);
+    if SystemTime::now() >= humantime::parse_rfc3339(&until).unwrap() {
+        if namesake.code == 0 {
+            clients.run("h1", &["key", "end", "anna"]).ok();
+        }
+        return None;
+    }
+    added.ok();
+    assert!(read.ok().stdout == content::bytes(1, 100));
+    namesake.exit(4);
+    Some(anna)
 }

@@ -17,6 +17,7 @@ fn who_founds() {
     hosts.kill(&["h1"]);
 
     clients.up(&["h2"]);
+    wait("the second machine to look for the cluster", || hosts.log("h2", "up").find("not in a cluster yet"));
     let alone = clients.run("h2", &["put", "/etc/hostname", "tokens/two", "--timeout", "4s"]);
     assert_eq!(alone.code, 5, "{}", alone.stderr);
     assert!(!hosts.log("h2", "up").contains("founded=true") && hosts.path("h2").join("data/token").exists());

@@ -17,7 +17,7 @@ fn refused() {
     let foreign = ["--token", &other, "--queue", &hosts.queue_address("h1")];
     hosts.run_up("h2", &data, &foreign).exit(6);
     for command in [&["ls"][..], &["put", "/etc/services", "wrong/file"], &["rm", "wrong/file"]] {
-        hosts.run("h2", &[&["gossamer", "--timeout", "10s"], &foreign[..], command].concat()).exit(6);
+        hosts.run("h2", &[&["gossamer"], &foreign[..], command].concat()).exit(6);
     }
     let after = clients.wait_voters("h2", 1);
     for field in ["cluster_id", "voter_ids", "replica_ids"] {

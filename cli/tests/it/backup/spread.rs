@@ -67,8 +67,12 @@ fn more_than_one_machine_holds() {
         wait(text, || clients.run("h1", &["status", "--json"]).output().find(text));
     }
     for refused in [&["cat", "small/a"][..], &["verify", "--drop-lost", "--yes"]] {
-        let ran = clients.run("h1", &[refused, &["--timeout", "2s"]].concat());
-        assert!(ran.code != 0 && ran.stderr.contains("being restored"), "{}", ran.stderr);
+        // On a busy machine the command may give up before it has heard why.
+        wait("the reason", || {
+            let ran = clients.run("h1", &[refused, &["--timeout", "1s"]].concat());
+            assert_ne!(ran.code, 0, "{refused:?}");
+            ran.stderr.find("being restored")
+        });
     }
     hosts.power_cycle(&["h1"]);
     hosts.up("h1", &[]);
