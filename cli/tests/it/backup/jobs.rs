@@ -60,4 +60,12 @@ fn changed_rotated_and_replaced() {
     run("rm usb").ok();
     run(&again).ok();
     assert_eq!(run("ls --json").ok().json()[0]["policy"], policy);
+
+    // An option that gives way to another one is named, and so is a policy that no backup has yet.
+    let told = run("set usb --every 6h").ok().stderr;
+    assert!(told.contains("usb no longer has one") && told.contains("gossamer backup run usb"), "{told}");
+    let told = run("set usb --time 04:00").ok().stderr;
+    assert!(told.contains("no longer runs every 6h") && told.contains("runs every 1d at 04:00"), "{told}");
+    let told = run("set usb --time 04:00").ok().stderr;
+    assert!(!told.contains("no longer") && !told.contains("backup run"), "{told}");
 }

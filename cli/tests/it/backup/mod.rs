@@ -190,4 +190,21 @@ fn folder() {
     clients.run("h1", &["backup", "run", "new"]).ok();
     clients.run("h1", &["backup", "check", "new"]).ok();
     clients.verify("h1", 1);
+    assert_put_asks_without_undo(&clients, &format!("{usb} --key-file {key}"));
+}
+
+/// A writer may take no snapshot. Where undo is off too, `backup put` asks before it replaces a file.
+fn assert_put_asks_without_undo(owner: &Clients<'_>, target: &str) {
+    let name = "trips/ä/small";
+    let writer = owner.add_key("h1", &["writer", "--read", "trips/", "--write", "trips/"]);
+    let put = format!("put {target} {name} --replace");
+    owner.put("h1", name, 2, 200);
+    assert!(backup(&writer, "h1", &put).ok().stderr.contains("only undo keeps what is replaced"));
+
+    owner.run("h1", &["bucket", "trips/", "--keep", "off", "--yes"]).ok();
+    owner.put("h1", name, 2, 200);
+    backup(&writer, "h1", &put).fails(2, "add --yes to replace files for good, as undo is off");
+    owner.check("h1", name, 2, 200);
+    backup(&writer, "h1", &format!("{put} --yes")).ok();
+    owner.check("h1", name, 1, 100);
 }
