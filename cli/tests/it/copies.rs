@@ -7,7 +7,7 @@ use gossamer_proto::level;
 use gossamer_testbed::{Need, lacks};
 use serde_json::Value;
 
-use crate::cluster::wait;
+use crate::cluster::wait_lasting;
 use crate::content::{self, MIB};
 use crate::hosts::{Clients, Hosts, Release, level_of};
 use crate::program::CommandResult;
@@ -68,13 +68,13 @@ impl<'hosts> Spread<'hosts> {
 
     #[track_caller]
     fn status(&self, what: &str, is_there: impl Fn(&Value) -> bool) -> Value {
-        wait(what, || self.clients.status(CLIENT).filter(&is_there))
+        wait_lasting(what, || self.clients.status(CLIENT).filter(&is_there))
     }
 
     /// Waits until so many nodes store so much together, and nothing is on its way.
     #[track_caller]
     fn settles(&self, count: usize, mebibytes: usize) {
-        wait(&format!("{count} nodes with {mebibytes} MiB"), || {
+        wait_lasting(&format!("{count} nodes with {mebibytes} MiB"), || {
             let nodes = self.clients.nodes(CLIENT);
             let sum =
                 |field: &str| nodes.iter().filter_map(|node| node[field].as_u64()).sum::<u64>() as usize;
@@ -120,7 +120,7 @@ fn two_machines_and_an_arbiter() {
     cluster.same("g");
 
     hosts.up("h2", &[]);
-    wait("the arbiter to be empty", || {
+    wait_lasting("the arbiter to be empty", || {
         cluster
             .clients
             .nodes(CLIENT)
@@ -178,8 +178,9 @@ fn two_copies_on_uneven_machines() {
         fs::remove_dir_all(hosts.path(host).join("data/extents")).unwrap();
     }
     ["h2", "h3"].into_iter().for_each(|host| hosts.up(host, &[]));
-    let told =
-        wait("lost files", || Some(cluster.sh("g verify").stderr).filter(|told| told.contains("lost: big/")));
+    let told = wait_lasting("lost files", || {
+        Some(cluster.sh("g verify").stderr).filter(|told| told.contains("lost: big/"))
+    });
     for name in told.lines().filter_map(|line| line.strip_prefix("lost: big/")) {
         fs::remove_file(hosts.path(CLIENT).join("big").join(name)).unwrap();
     }

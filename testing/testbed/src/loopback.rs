@@ -9,7 +9,6 @@
 use std::fs::{self, File};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::os::unix::fs::symlink;
-use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::{Mutex, PoisonError};
@@ -39,7 +38,7 @@ pub struct Loopback {
     _isolated: Isolated,
 }
 
-/// A program that was started in the background. It leads a process group.
+/// A program that was started in the background. It leads a session, and so a process group.
 struct Background {
     host: String,
     name: String,
@@ -99,7 +98,8 @@ impl Loopback {
         let folder = self.folder(host);
         let log = File::options().create(true).append(true).open(folder.log_file(name)).unwrap();
         let mut command = self.enter_host(host);
-        command.args(words).process_group(0).stdout(log.try_clone().unwrap()).stderr(log);
+        // Linux shares the processors among sessions, so the commands of a test do not starve its servers.
+        command.arg("setsid").args(words).stdout(log.try_clone().unwrap()).stderr(log);
         let child = command.spawn().unwrap();
         fs::write(folder.pid_file(name), child.id().to_string()).unwrap();
         programs.push(Background { host: host.to_owned(), name: name.to_owned(), child });
@@ -153,9 +153,10 @@ fn parse_number(host: &str) -> u8 {
 }
 
 /// Kills programs with all that they have started. Returns when none of them holds a port or a lock any more.
-fn kill_programs(programs: Vec<Background>) {
-    for program in &programs {
-        // An error means that it has already ended.
+fn kill_programs(mut programs: Vec<Background>) {
+    for program in &mut programs {
+        program.child.kill().unwrap();
+        // An error means that the group does not exist yet, or no longer.
         let _ = kill_process_group(Pid::from_child(&program.child), Signal::KILL);
     }
     for mut program in programs {

@@ -16,7 +16,7 @@ use gossamer_proto::v1::{self, Code, outcome, put_outcome, task};
 use gossamer_world::World;
 use prost::Message;
 
-use crate::cluster::wait;
+use crate::cluster::wait_lasting;
 use crate::content::{self, MIB};
 use crate::hosts::{Clients, Hosts};
 
@@ -25,7 +25,7 @@ use crate::hosts::{Clients, Hosts};
 fn start_cluster<'hosts>(hosts: &'hosts Hosts, others: &[&str]) -> Clients<'hosts> {
     let clients = hosts.found("h1", "lab");
     clients.up(others);
-    wait("all machines", || (clients.nodes("h1").len() == others.len() + 1).then_some(()));
+    wait_lasting("all machines", || (clients.nodes("h1").len() == others.len() + 1).then_some(()));
     clients.wait_level("h1", level::MACHINE_KEYS);
     clients
 }
@@ -210,7 +210,7 @@ fn until() {
     let anna =
         [3, 12, 48].into_iter().find_map(|seconds| use_until(&hosts, &clients, Duration::from_secs(seconds)));
     let anna = anna.expect("a key that was used before its date");
-    wait("the key to end", || (anna.run("h2", &["ls"]).code == 6).then_some(()));
+    wait_lasting("the key to end", || (anna.run("h2", &["ls"]).code == 6).then_some(()));
     let next = clients.add_key("h1", &["anna", "--write", "trips/"]);
     next.run("h2", &["cat", "trips/note"]).exit(6);
     next.run("h2", &["put", "/etc/services", "trips/services"]).ok();

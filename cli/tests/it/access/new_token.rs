@@ -5,7 +5,7 @@ use std::fs;
 use gossamer_proto::machine_key::MachineKey;
 use gossamer_proto::v1::Access;
 
-use crate::cluster::wait;
+use crate::cluster::{wait, wait_lasting};
 use crate::content::MIB;
 use crate::hosts::{Clients, Hosts, Network};
 
@@ -87,7 +87,9 @@ fn removed_meanwhile() {
     let both = format!("{own} node remove {id} --yes & {own} token new && wait $!");
     hosts.run("h1", &["bash", "-c", &both]).ok();
     wait("the removed machine to stop", || hosts.log("h4", "up").contains("was removed").then_some(()));
-    wait("a token that it does not know", || (hosts.token_now("h1") != hosts.token_now("h4")).then_some(()));
+    wait_lasting("a token that it does not know", || {
+        (hosts.token_now("h1") != hosts.token_now("h4")).then_some(())
+    });
 }
 
 /// A person replaces the token while files are written and one machine is off. No write of a member fails. The machine comes back untold,
@@ -104,11 +106,11 @@ fn replaced() {
         hosts.run("h1", &["gossamer", "--token-file", token.to_str().unwrap(), "token", "new"]).ok();
     let clients = Clients::new(&hosts, printed.text().trim().to_owned());
     clients.put("h5", "replaced/by-client", 1, MIB);
-    wait("the former token to be refused", || (former.run("h5", &["ls"]).code == 6).then_some(()));
+    wait_lasting("the former token to be refused", || (former.run("h5", &["ls"]).code == 6).then_some(()));
     for _ in 0..2 {
         hosts.up("h4", &["--token", &former.token]);
         clients.id("h5", "h4");
-        wait("its token", || (hosts.token_now("h4") == clients.token).then_some(()));
+        wait_lasting("its token", || (hosts.token_now("h4") == clients.token).then_some(()));
         hosts.end("h4");
     }
     assert!(
@@ -145,5 +147,5 @@ fn key_noted_later() {
     let clients = former.renewed("h1");
     former.up(&["h4"]);
     assert_eq!(clients.id("h1", "h4"), id);
-    wait("its token", || (hosts.token_now("h4") == clients.token).then_some(()));
+    wait_lasting("its token", || (hosts.token_now("h4") == clients.token).then_some(()));
 }

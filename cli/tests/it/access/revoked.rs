@@ -4,7 +4,7 @@ use std::fs;
 
 use gossamer_testbed::{Need, lacks};
 
-use crate::cluster::wait;
+use crate::cluster::{wait, wait_lasting};
 use crate::hosts::{Clients, Gateway, Hosts};
 use crate::program::CommandResult;
 
@@ -30,12 +30,14 @@ fn start_queue(hosts: &Hosts, clients: &Clients<'_>, host: &str) {
         &[("GOSSAMER_TOKEN", &clients.token)],
     );
     let listed = format!("{address}  connected");
-    wait("the queue server", || clients.run("h1", &["queue", "ls"]).text().contains(&listed).then_some(()));
+    wait_lasting("the queue server", || {
+        clients.run("h1", &["queue", "ls"]).text().contains(&listed).then_some(())
+    });
 }
 
 /// Waits until the queue server on a host has lost its nodes, so that nobody can tell it a token any more. Returns its token.
 fn last_token(hosts: &Hosts, host: &str) -> String {
-    wait("the end of its sessions", || hosts.http_get(host, "/readyz").find(" 503 "));
+    wait_lasting("the end of its sessions", || hosts.http_get(host, "/readyz").find(" 503 "));
     hosts.token_now(host)
 }
 

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::cluster::wait;
+use crate::cluster::{wait, wait_lasting};
 use crate::hosts::Hosts;
 
 /// A machine never founds a cluster if it was given a token, however long no other machine answers, nor if its folder
@@ -25,7 +25,7 @@ fn who_founds() {
     hosts.up("h1", &[]);
     assert_eq!(clients.wait_voters("h2", 1)["cluster_id"], cluster);
     clients.check("h2", "tokens/one", 1, 100_000);
-    wait("the second machine to be a member", || (clients.nodes("h1").len() == 2).then_some(()));
+    wait_lasting("the second machine to be a member", || (clients.nodes("h1").len() == 2).then_some(()));
 
     hosts.kill(&["h2"]);
     let folder = hosts.path("h2").join("data");

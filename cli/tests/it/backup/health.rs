@@ -5,7 +5,7 @@ use std::fs;
 use gossamer_testbed::{Need, lacks};
 
 use super::{backup, other_disk, path};
-use crate::cluster::wait;
+use crate::cluster::wait_lasting;
 use crate::content;
 use crate::faults::flip;
 use crate::hosts::{Clients, FAKETIME, Hosts};
@@ -14,7 +14,7 @@ use crate::hosts::{Clients, FAKETIME, Hosts};
 /// the target and the key file of `given`. Then a backup is good.
 #[track_caller]
 fn follow_advice(clients: &Clients<'_>, words: &str, skipped: &[&str], given: [&str; 2]) {
-    let advice = wait(words, || {
+    let advice = wait_lasting(words, || {
         let status = clients.status("h1")?;
         let concern = status["concerns"].as_array()?.iter().find(|concern| concern["about"] == "backup")?;
         concern.to_string().contains(words).then(|| {
@@ -29,8 +29,9 @@ fn follow_advice(clients: &Clients<'_>, words: &str, skipped: &[&str], given: [&
         clients.run("h1", &Vec::from_iter(command.split(' '))).ok();
     }
     backup(clients, "h1", "run usb").ok();
-    let status =
-        wait("a good backup", || clients.status("h1").filter(|status| status["backups"][0]["good"] == true));
+    let status = wait_lasting("a good backup", || {
+        clients.status("h1").filter(|status| status["backups"][0]["good"] == true)
+    });
     assert!(
         status["concerns"].as_array().unwrap().iter().all(|concern| concern["about"] != "backup"),
         "{status}"
@@ -63,7 +64,7 @@ fn stored_on_what_it_saves() {
     clients.run("h1", &["disk", "add", chunks.path().to_str().unwrap()]).ok();
     hosts.end("h1");
     hosts.up("h1", &[]);
-    wait("a warning without a run", || {
+    wait_lasting("a warning without a run", || {
         clients.status("h1")?["backups"][0]["problem"].as_str()?.find("chunk disks")
     });
 }

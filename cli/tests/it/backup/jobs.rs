@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::json;
 
 use super::{backup, other_disk, path};
-use crate::cluster::wait;
+use crate::cluster::wait_lasting;
 use crate::hosts::Hosts;
 
 /// Options are changed and inherited, and two disks take turns. No command costs a key, or a backup without consent.
@@ -53,7 +53,9 @@ fn changed_rotated_and_replaced() {
     fs::rename(&usb, &second).unwrap();
     fs::rename(&first, &usb).unwrap();
     run("run usb").ok();
-    wait("a good backup", || clients.status("h1").filter(|status| status["backups"][0]["good"] == true));
+    wait_lasting("a good backup", || {
+        clients.status("h1").filter(|status| status["backups"][0]["good"] == true)
+    });
 
     let policy = run("ls --json").ok().json()[0]["policy"].clone();
     assert_eq!((&policy["every_ms"], &policy["keep"]["yearly"]), (&json!(86_400_000), &json!(1)));

@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::Value;
 
 use super::path;
-use crate::cluster::wait;
+use crate::cluster::wait_lasting;
 use crate::content::{self, MIB};
 use crate::hosts::{Clients, Hosts};
 use crate::program::CommandResult;
@@ -27,7 +27,7 @@ fn save(hosts: &Hosts, clients: &Clients<'_>) {
 fn await_health(clients: &Clients<'_>, is_healthy: bool, concern: &str) -> Value {
     let is_there =
         |status: &Value| status["healthy"] == is_healthy && status["concerns"].to_string().contains(concern);
-    wait(&format!("healthy: {is_healthy}, {concern}"), || clients.status("h1").filter(is_there))
+    wait_lasting(&format!("healthy: {is_healthy}, {concern}"), || clients.status("h1").filter(is_there))
 }
 
 /// The only machine loses all its chunks. Each file comes back in another way, or is given up.
@@ -57,7 +57,7 @@ fn all_chunks_of_one_machine() {
     await_health(&clients, false, "backup refill");
     let said = clients.run("h1", &["verify"]).exit(1).stderr;
     assert!(said.contains("lost: saved/large") && said.contains("backup refill"), "{said}");
-    wait("the metric", || hosts.http_get("h1", "/metrics").find("gossamer_cluster_healthy 0"));
+    wait_lasting("the metric", || hosts.http_get("h1", "/metrics").find("gossamer_cluster_healthy 0"));
 
     let limited = Clients::new(&hosts, key.trim().to_owned()).run("h1", &["put", "-r", &local, "copied/"]);
     assert!(limited.ok().stderr.contains("may lack the content"));
@@ -87,7 +87,9 @@ fn only_the_arbiter_is_left() {
     hosts.up("h1", &["--token", &clients.token, "--arbiter"]);
     clients.up(&["h3"]);
     clients.wait_voters("h1", 3);
-    wait("the arbiter to be listed", || clients.status("h1").filter(|status| status["space"].is_object()));
+    wait_lasting("the arbiter to be listed", || {
+        clients.status("h1").filter(|status| status["space"].is_object())
+    });
     clients.put("h1", "big/a", 1, FILE_BYTES);
     save(&hosts, &clients);
     let lost = ["h2", "h3"].map(|host| clients.id("h1", host).to_string());
@@ -95,7 +97,7 @@ fn only_the_arbiter_is_left() {
         hosts.kill(&[host]);
         hosts.wipe(host);
     }
-    wait("the majority to be missed", || {
+    wait_lasting("the majority to be missed", || {
         clients.run("h1", &["recover"]).output().find("large files may be lost")
     });
     clients.run("h1", &["recover", "--lost", &lost.join(","), "--yes"]).ok();
@@ -122,7 +124,7 @@ fn both_copies() {
     clients.run("h1", &["config", "set", "copies", "2", "--yes"]).ok();
     (0..8).for_each(|seed| clients.put("h1", &format!("big/{seed}"), seed, FILE_BYTES));
     save(&hosts, &clients);
-    wait("the surplus to be dropped", || {
+    wait_lasting("the surplus to be dropped", || {
         clients
             .nodes("h1")
             .iter()
@@ -135,7 +137,7 @@ fn both_copies() {
         fs::remove_dir_all(hosts.path(host).join("data/extents")).unwrap();
     }
     clients.up(&["h2", "h3"]);
-    wait("lost files", || clients.run("h1", &["verify"]).stderr.find("lost: big/"));
+    wait_lasting("lost files", || clients.run("h1", &["verify"]).stderr.find("lost: big/"));
     await_health(&clients, false, "too few copies");
     backup(&hosts, &clients, &["refill"], &[]).ok();
     (0..8).for_each(|seed| clients.check("h1", &format!("big/{seed}"), seed, FILE_BYTES));

@@ -12,7 +12,7 @@ use std::path::PathBuf;
 use gossamer_testbed::install;
 use tempfile::TempDir;
 
-use crate::cluster::wait;
+use crate::cluster::{wait, wait_lasting};
 use crate::content;
 use crate::hosts::{Clients, Hosts};
 use crate::program::CommandResult;
@@ -68,7 +68,7 @@ fn all_machines_lost() {
     wait("the run to begin", || Some(job()).filter(|job| job["running"] == true || job["age_ms"].is_u64()));
     hosts.power_cycle(&["h2"]);
     clients.up(&["h2"]);
-    wait("the run to be resumed", || job()["age_ms"].as_u64());
+    wait_lasting("the run to be resumed", || job()["age_ms"].as_u64());
     let shown = || {
         [["key", "ls"], ["ls", "trips/"], ["snapshot", "ls"]]
             .map(|args| clients.run("h4", &[&args[..], &["--json"]].concat()).ok().text())
@@ -119,14 +119,14 @@ fn folder() {
     let files = [("trips/large", 3_000_000), ("trips/ä/small", 100), ("trips/empty", 0)];
     files.iter().for_each(|(name, length)| clients.put("h1", name, 1, *length));
     fs::write(&key, clients.run("h1", &["backup", "add", "usb", &usb, "--every", "1s"]).ok().stdout).unwrap();
-    wait("a scheduled run", || clients.status("h1")?["backups"][0]["age_ms"].as_u64());
+    wait_lasting("a scheduled run", || clients.status("h1")?["backups"][0]["age_ms"].as_u64());
 
     fs::rename(&usb, &away).unwrap();
     clients.run("h1", &["backup", "run", "usb"]).fails(1, "not mounted");
     for (page, text) in
         [("/metrics", "gossamer_backup_overdue{name=\"usb\"} 1"), ("/api/cluster", "usb OVERDUE")]
     {
-        wait(text, || hosts.http_get("h1", page).contains(text).then_some(()));
+        wait_lasting(text, || hosts.http_get("h1", page).contains(text).then_some(()));
     }
     assert!(clients.run("h1", &["status"]).ok().text().contains("usb OVERDUE") && !fs::exists(&usb).unwrap());
     clients.run("h1", &["backup", "rm", "usb"]).ok();
@@ -185,7 +185,9 @@ fn folder() {
     clients.run("h1", &["backup", "run", "new"]).ok();
     fs::write(format!("{usb}/owner"), "?").unwrap();
     assert!(clients.run("h1", &["backup", "check", "new"]).exit(1).output().contains("added again"));
-    wait("the warning", || clients.status("h1")?["backups"][0]["problem"].as_str()?.find("found damage"));
+    wait_lasting("the warning", || {
+        clients.status("h1")?["backups"][0]["problem"].as_str()?.find("found damage")
+    });
     add(&key).ok();
     clients.run("h1", &["backup", "run", "new"]).ok();
     clients.run("h1", &["backup", "check", "new"]).ok();

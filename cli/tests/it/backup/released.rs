@@ -5,7 +5,7 @@ use std::fs;
 use gossamer_proto::level;
 
 use super::{FORMAT, backup, other_disk, path};
-use crate::cluster::wait;
+use crate::cluster::wait_lasting;
 use crate::hosts::{Clients, Hosts, Release, level_of};
 
 /// Until the level rises, release 0.3.0 goes on with a job and a target that this program has changed, and restores from it. Afterwards
@@ -65,7 +65,7 @@ fn go_back_and_forth(released: &str) {
     let added = backup(&clients, "h1", &format!("add usb {usb} --key-file {key} --json")).ok().json();
     assert!(added[0]["keep"].is_null(), "{added:?}");
     clients.run("h1", &["config", "set", "level", "now"]).ok();
-    wait("the level", || clients.status("h1").filter(|status| status["level"] == level::HIGHEST));
+    wait_lasting("the level", || clients.status("h1").filter(|status| status["level"] == level::HIGHEST));
     save("trips/last");
     assert_eq!(backup(&clients, "h1", "check usb --json").ok().json()[0]["backups"], 4);
     old(&format!("get {usb} / {out} --key-file {key}")).fails(6, "newer gossamer");

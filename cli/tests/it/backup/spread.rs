@@ -3,7 +3,7 @@
 use std::fs;
 
 use super::{MACHINES, path};
-use crate::cluster::wait;
+use crate::cluster::{wait, wait_lasting};
 use crate::content::MIB;
 use crate::hosts::{Disk, Hosts};
 
@@ -35,7 +35,7 @@ fn more_than_one_machine_holds() {
 
     let second = clients.id("h1", "h2");
     hosts.power_cycle(&["h2", "h3"]);
-    wait("the warning", || clients.run("h1", &["recover"]).output().find("large files may be lost"));
+    wait_lasting("the warning", || clients.run("h1", &["recover"]).output().find("large files may be lost"));
     hosts.power_cycle(&["h1"]);
     let said = hosts.run("h1", &["gossamer", "rescue", &data, &out]).exit(1).output();
     assert!(said.contains(&format!("node {second}")), "{said}");
@@ -64,11 +64,11 @@ fn more_than_one_machine_holds() {
     hosts.run("h1", &restore).ok();
     hosts.up("h1", &[]);
     for text in ["being restored", "waits for room"] {
-        wait(text, || clients.run("h1", &["status", "--json"]).output().find(text));
+        wait_lasting(text, || clients.run("h1", &["status", "--json"]).output().find(text));
     }
     for refused in [&["cat", "small/a"][..], &["verify", "--drop-lost", "--yes"]] {
         // On a busy machine the command may give up before it has heard why.
-        wait("the reason", || {
+        wait_lasting("the reason", || {
             let ran = clients.run("h1", &[refused, &["--timeout", "1s"]].concat());
             assert_ne!(ran.code, 0, "{refused:?}");
             ran.stderr.find("being restored")

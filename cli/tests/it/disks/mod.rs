@@ -4,7 +4,7 @@ mod unmounted;
 
 use std::fs;
 
-use crate::cluster::wait;
+use crate::cluster::{wait, wait_lasting};
 use crate::content;
 use crate::hosts::{Clients, Disk, Hosts};
 use crate::program::CommandResult;
@@ -111,10 +111,10 @@ fn an_absent_disk() {
     hosts.kill(&["h1"]);
     disks[1].unmount();
     hosts.up("h1", &["--disk", &a, "--disk", &b]);
-    wait("status to name it", || clients.run("h2", &["status"]).output().find(&format!("lacks {b}")));
+    wait_lasting("status to name it", || clients.run("h2", &["status"]).output().find(&format!("lacks {b}")));
     for (page, text) in [("/metrics", format!("path=\"{b}\"}} 0")), ("/api/cluster", "\"out\":1".to_owned())]
     {
-        wait(page, || hosts.http_get("h2", page).find(&text));
+        wait_lasting(page, || hosts.http_get("h2", page).find(&text));
     }
     let checks = clients.run("h1", &["doctor", "--dir", &data, "--json"]).exit(1).json();
     let verdicts: Vec<_> =
@@ -133,7 +133,7 @@ fn an_absent_disk() {
     assert!(is_empty(&b));
 
     hosts.power_cycle(&["h2", "h3"]);
-    wait("the majority to be missed", || (clients.run("h1", &["recover"]).code == 0).then_some(()));
+    wait_lasting("the majority to be missed", || (clients.run("h1", &["recover"]).code == 0).then_some(()));
     clients.run("h1", &["recover", "--lost", "127.0.0.2,127.0.0.3", "--yes"]).ok();
     check_all(&clients);
 }

@@ -24,8 +24,9 @@ impl<'hosts, N: Network> Clients<'hosts, N> {
     /// Waits until a host has a new token, and returns clients with that token. The cluster replaces its token when a machine is removed.
     #[track_caller]
     pub(crate) fn renewed(&self, host: &str) -> Self {
-        let token =
-            wait("the next token", || Some(self.hosts.token_now(host)).filter(|now| *now != self.token));
+        let token = wait_lasting("the next token", || {
+            Some(self.hosts.token_now(host)).filter(|now| *now != self.token)
+        });
         Clients::new(self.hosts, token)
     }
 

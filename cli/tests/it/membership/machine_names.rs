@@ -1,6 +1,6 @@
 //! Machines are shown and given by their host names.
 
-use crate::cluster::wait;
+use crate::cluster::{wait, wait_lasting};
 use crate::hosts::Hosts;
 
 /// After a power cut, the machine that does not come back is still named, and can be removed by its name.
@@ -28,7 +28,7 @@ fn the_machine_that_stays_off() {
     }
     ["h1", "h2"].into_iter().for_each(up);
     let alarm = format!("DEGRADED, node {id} (pc-h3) does not respond");
-    wait("the alarm", || clients.run("h1", &["status"]).text().contains(&alarm).then_some(()));
+    wait_lasting("the alarm", || clients.run("h1", &["status"]).text().contains(&alarm).then_some(()));
     assert!(clients.run("h1", &["node", "remove", "pc-h4", "--yes"]).exit(2).stderr.contains("no machine"));
     assert_eq!(clients.run("h1", &["node", "remove", "PC-H3", "--yes", "--json"]).ok().json()[0]["id"], id);
 }
