@@ -10,12 +10,11 @@ use gossamer_actions::undo::{self, Changes, ShortLived, Source};
 use gossamer_actions::{Failures, Observer, rights, rollback};
 use gossamer_client::history::{FolderSnapshot, Moment};
 use gossamer_client::{Client, Kind, Listing, PutOptions, Silent};
+use gossamer_in_process::{Machine, Waiter};
 use gossamer_proto::rights::Rights;
 use tokio::sync::Notify;
 
 use super::Interface;
-use super::machine::Machine;
-use super::waiter::Waiter;
 use crate::dice::HOME;
 
 /// The name and the secret of the key for S3.

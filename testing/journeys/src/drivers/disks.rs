@@ -8,6 +8,7 @@ use anyhow::{Context, Result, anyhow};
 use gossamer_backup::format::BackupId;
 use gossamer_backup::target::{Location, Target};
 use gossamer_backup::{Choice, Key, Meter, PolicyChange, Repository, RetentionChange};
+use gossamer_in_process::{Machine, RESERVE_BYTES, Waiter};
 use gossamer_machine::backup::restore::Restore;
 use gossamer_machine::backup::{Addition, Job};
 use gossamer_machine::config::Surroundings;
@@ -15,8 +16,6 @@ use gossamer_proto::v1::backup_change::Kind;
 use tempfile::TempDir;
 use tokio::runtime::{Builder, Runtime};
 
-use super::machine::{Machine, RESERVE_BYTES};
-use super::waiter::Waiter;
 use crate::model::Label;
 
 const JOB: &str = "usb";

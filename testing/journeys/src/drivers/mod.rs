@@ -1,26 +1,23 @@
 //! The real side: a machine in this process, and what its user has at hand. All calls block, and have a deadline.
 //!
 //! # Layout
-//! - [`machine`]: starts and stops it; [`waiter`]: waits for a call
 //! - [`command`], [`page`], [`s3`], [`mount`]: its interfaces; [`disks`]: its backups
 
 mod command;
 mod disks;
-mod machine;
 mod mount;
 mod page;
 mod s3;
-mod waiter;
 
 use std::collections::BTreeMap;
 
 use anyhow::Result;
 use bytes::Bytes;
+use gossamer_in_process::Machine;
 use gossamer_mount::stand_in::Stat;
 
 use self::command::{Command, Since};
 use self::disks::Disks;
-use self::machine::Machine;
 use self::mount::Mount;
 use self::page::{Link, Page};
 use self::s3::S3;

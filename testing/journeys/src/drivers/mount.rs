@@ -5,13 +5,12 @@ use std::time::Duration;
 
 use anyhow::Result;
 use bytes::Bytes;
+use gossamer_in_process::{Machine, Waiter};
 use gossamer_mount::stand_in::{StandIn, Stat};
 use gossamer_mount::{Access, Config, Owner};
 use rustix::io::Errno;
 
 use super::Interface;
-use super::machine::Machine;
-use super::waiter::Waiter;
 use crate::dice::HOME;
 
 pub(crate) struct Mount {

@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use anyhow::{Context, Result, bail, ensure};
 use bytes::Bytes;
 use gossamer_client::history::Moment;
+use gossamer_in_process::{Machine, Waiter};
 use http_body_util::{BodyExt, Full};
 use hyper::client::conn::http1::handshake;
 use hyper::header::{COOKIE, HOST, LOCATION, ORIGIN, SET_COOKIE};
@@ -16,8 +17,6 @@ use tokio::net::TcpStream;
 
 use super::Interface;
 use super::command::Since;
-use super::machine::Machine;
-use super::waiter::Waiter;
 use crate::dice::HOME;
 
 /// A browser that is signed in with the token.

@@ -6,12 +6,11 @@ use std::time::Duration;
 use anyhow::Result;
 use bytes::Bytes;
 use futures_util::TryStreamExt;
+use gossamer_in_process::{Machine, Waiter};
 use gossamer_s3_client::{Config, Credentials, Endpoint, Entry, Listing, Method, Request, Store, Trust};
 
 use super::Interface;
 use super::command::S3_LOGIN;
-use super::machine::Machine;
-use super::waiter::Waiter;
 use crate::dice::HOME;
 
 pub(crate) struct S3 {

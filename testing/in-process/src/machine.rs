@@ -12,19 +12,24 @@ use tempfile::TempDir;
 use tokio::runtime::{Builder, Runtime};
 use tokio_util::sync::CancellationToken;
 
-use super::waiter::Waiter;
+use crate::Waiter;
 
 /// Disk space to keep free, less than on a real machine.
-pub(super) const RESERVE_BYTES: u64 = 16 << 20;
+pub const RESERVE_BYTES: u64 = 16 << 20;
 
-pub(crate) struct Machine {
-    pub(super) waiter: Waiter,
-    pub(super) token: Token,
+/// A running machine. Dropping it ends its servers, and removes its files.
+pub struct Machine {
+    /// Runs calls on its runtime.
+    pub waiter: Waiter,
+    /// The token of its cluster.
+    pub token: Token,
     /// It has the token.
-    pub(super) client: Client,
+    pub client: Client,
     queue: SocketAddr,
-    pub(super) page: SocketAddr,
-    pub(super) s3_url: String,
+    /// Where it serves the page.
+    pub page: SocketAddr,
+    /// Where it serves S3.
+    pub s3_url: String,
     /// It is dropped before the folder, and ends all servers at once.
     _runtime: Runtime,
     folder: TempDir,
@@ -32,7 +37,7 @@ pub(crate) struct Machine {
 
 impl Machine {
     /// Starts in a restored data folder, or founds a cluster in an empty one. Returns when the cluster is at the highest level.
-    pub(super) fn start(folder: TempDir) -> Result<Machine> {
+    pub fn start(folder: TempDir) -> Result<Machine> {
         let runtime = Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
         let waiter = Waiter(runtime.handle().clone());
         let bound = waiter.wait(gossamer_machine::Machine::bind(configure(folder.path().to_owned())?))?;
@@ -57,12 +62,13 @@ impl Machine {
         Ok(machine)
     }
 
-    pub(super) fn data_folder(&self) -> PathBuf {
+    /// The path of its data folder.
+    pub fn data_folder(&self) -> PathBuf {
         self.folder.path().to_owned()
     }
 
     /// A client of its own, as another program would have.
-    pub(super) fn connect(&self, key: Token) -> Result<Client> {
+    pub fn connect(&self, key: Token) -> Result<Client> {
         connect(&self.waiter, self.queue, key)
     }
 }

@@ -9,20 +9,19 @@ use tokio::time::{sleep, timeout};
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
+/// Blocks its thread for calls that run on this runtime.
 #[derive(Clone)]
-pub(super) struct Waiter(pub(super) Handle);
+pub struct Waiter(pub Handle);
 
 impl Waiter {
-    pub(super) fn wait<T, E: Into<anyhow::Error>>(
-        &self,
-        call: impl Future<Output = Result<T, E>>,
-    ) -> Result<T> {
+    /// Returns the result of a call, or an error at the deadline.
+    pub fn wait<T, E: Into<anyhow::Error>>(&self, call: impl Future<Output = Result<T, E>>) -> Result<T> {
         let call = Box::pin(call);
         self.0.block_on(async { timeout(CALL_TIMEOUT, call).await })?.map_err(Into::into)
     }
 
     /// Looks until there is something. Only for what the product does in the background: no operation is repeated.
-    pub(super) fn poll<T>(&self, what: &str, look: impl AsyncFn() -> Option<T>) -> Result<T> {
+    pub fn poll<T>(&self, what: &str, look: impl AsyncFn() -> Option<T>) -> Result<T> {
         let polling = async {
             loop {
                 match look().await {
