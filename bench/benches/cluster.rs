@@ -1,4 +1,4 @@
-//! Uploads and downloads through a queue server and three nodes.
+//! Uploads and downloads with three machines. They run in this process, so that a profiler sees them all at once.
 #![allow(missing_docs, reason = "criterion's macros make undocumented functions")]
 
 use std::time::Duration;
@@ -9,9 +9,9 @@ use criterion::{
     BatchSize, BenchmarkGroup, Criterion, SamplingMode, Throughput, criterion_group, criterion_main,
 };
 use futures_util::future::try_join_all;
-use gossamer_bench::cluster::Cluster;
 use gossamer_bench::content::Contents;
 use gossamer_client::{Client, GetError, PutError, PutOptions};
+use gossamer_in_process::Machine;
 use tokio::runtime::Runtime;
 
 const LARGE_BYTES: usize = 64 << 20;
@@ -32,18 +32,18 @@ async fn get(client: &Client, name: &str, length: usize) -> Result<(), GetError>
 
 fn cluster(criterion: &mut Criterion) {
     let runtime = Runtime::new().expect("a runtime");
-    let cluster = runtime.block_on(Cluster::start()).expect("a cluster");
-    let client = cluster.client.clone();
+    let first = Machine::start(tempfile::tempdir().expect("a folder")).expect("a machine");
+    let _others = first.add_two_voters().expect("three voters");
+    let client = &first.client;
     let mut contents = Contents::new(1);
     let mut group = criterion.benchmark_group("cluster");
     group.sampling_mode(SamplingMode::Flat).sample_size(10);
     group.warm_up_time(Duration::from_secs(1)).measurement_time(Duration::from_secs(5));
     for (label, length) in [("64 MiB", LARGE_BYTES), ("1 MiB", MEDIUM_BYTES)] {
-        single_files(&mut group, &runtime, &client, &mut contents, label, length);
+        single_files(&mut group, &runtime, client, &mut contents, label, length);
     }
-    concurrent_files(&mut group, &runtime, &client, &mut contents);
+    concurrent_files(&mut group, &runtime, client, &mut contents);
     group.finish();
-    runtime.block_on(cluster.stop());
 }
 
 /// Measures one file at a time.

@@ -6,8 +6,9 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 use gossamer_client::{Client, Token, Trust, World};
 use gossamer_machine::Config;
-use gossamer_machine::config::{MqttAt, Ports, Surroundings, Tuning};
+use gossamer_machine::config::{GivenQueues, GivenToken, MqttAt, Ports, Surroundings, Tuning};
 use gossamer_proto::level;
+use gossamer_proto::v1::NodeReport;
 use tempfile::TempDir;
 use tokio::runtime::{Builder, Runtime};
 use tokio_util::sync::CancellationToken;
@@ -38,28 +39,18 @@ pub struct Machine {
 impl Machine {
     /// Starts in a restored data folder, or founds a cluster in an empty one. Returns when the cluster is at the highest level.
     pub fn start(folder: TempDir) -> Result<Machine> {
-        let runtime = Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
-        let waiter = Waiter(runtime.handle().clone());
-        let bound = waiter.wait(gossamer_machine::Machine::bind(configure(folder.path().to_owned())?))?;
-        let token = bound.token().context("the machine has no token")?;
-        let queue = bound.queue_server().context("the machine has no queue server")?;
-        let s3_url = bound.s3_url().context("the machine serves no S3")?;
-        runtime.spawn(Box::pin(bound.run(CancellationToken::new())));
-        let machine = Machine {
-            client: connect(&waiter, queue.grpc, token.clone())?,
-            waiter,
-            token,
-            queue: queue.grpc,
-            page: queue.http,
-            s3_url,
-            _runtime: runtime,
-            folder,
-        };
-        machine.waiter.poll("the highest level", async || {
-            let nodes = machine.client.describe().await.ok()?.nodes;
-            nodes.into_iter().filter_map(|node| node.report).find(|report| report.level == level::HIGHEST)
-        })?;
+        let machine = Machine::run(configure(&folder)?, folder)?;
+        machine.wait_for_report("the highest level", |report| report.level == level::HIGHEST)?;
         Ok(machine)
+    }
+
+    /// Starts two more machines in the cluster of this one. Returns when all three vote.
+    pub fn add_two_voters(&self) -> Result<[Machine; 2]> {
+        let added = [self.start_peer()?, self.start_peer()?];
+        self.wait_for_report("three voters", |report| {
+            report.leading && report.voters.len() == 3 && !report.joint
+        })?;
+        Ok(added)
     }
 
     /// The path of its data folder.
@@ -71,12 +62,49 @@ impl Machine {
     pub fn connect(&self, key: Token) -> Result<Client> {
         connect(&self.waiter, self.queue, key)
     }
+
+    fn start_peer(&self) -> Result<Machine> {
+        let folder = tempfile::tempdir()?;
+        let config = Config {
+            token: GivenToken::Token(self.token.clone()),
+            queues: GivenQueues { addresses: vec![self.queue.to_string()], is_exported: false },
+            ..configure(&folder)?
+        };
+        Machine::run(config, folder)
+    }
+
+    fn run(config: Config, folder: TempDir) -> Result<Machine> {
+        let runtime = Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
+        let waiter = Waiter(runtime.handle().clone());
+        let bound = waiter.wait(gossamer_machine::Machine::bind(config))?;
+        let token = bound.token().context("the machine has no token")?;
+        let queue = bound.queue_server().context("the machine has no queue server")?;
+        let s3_url = bound.s3_url().context("the machine serves no S3")?;
+        runtime.spawn(Box::pin(bound.run(CancellationToken::new())));
+        Ok(Machine {
+            client: connect(&waiter, queue.grpc, token.clone())?,
+            waiter,
+            token,
+            queue: queue.grpc,
+            page: queue.http,
+            s3_url,
+            _runtime: runtime,
+            folder,
+        })
+    }
+
+    fn wait_for_report(&self, what: &str, is_awaited: impl Fn(&NodeReport) -> bool) -> Result<()> {
+        self.waiter.poll(what, async || {
+            let nodes = self.client.describe().await.ok()?.nodes;
+            nodes.iter().filter_map(|node| node.report.as_ref()).any(&is_awaited).then_some(())
+        })
+    }
 }
 
-fn configure(dir: PathBuf) -> Result<Config> {
+fn configure(folder: &TempDir) -> Result<Config> {
     let free = Some("127.0.0.1:0".parse()?);
     Ok(Config {
-        dir,
+        dir: folder.path().to_owned(),
         surroundings: Surroundings::Isolated,
         ports: Ports {
             queue: free,
