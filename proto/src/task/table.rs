@@ -216,7 +216,7 @@ mod tests {
         );
         assert_eq!(
             name_all(|task| task.terms().availability == DuringRestore),
-            "ChangeBackup ChangeKey ChangeRoots Configure DrainNode IsFilling Join Ping ReadBackups \
+            "ChangeBackup ChangeKey ChangeRoots Configure DrainNode Join Ping ReadBackups \
              ReadHistory ReadKeys ReadLogins ReadNeighbours ReadNotes ReadQueueServers ReadRoots \
              ReadSettings ReadSubscriptions RemoveNode RenewToken"
         );
