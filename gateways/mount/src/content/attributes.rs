@@ -9,7 +9,7 @@ use rustix::io::{Errno, Result};
 use tokio::time::Instant;
 
 use super::open::HandleId;
-use super::write::check_size;
+use super::write::{Position, check_size};
 use crate::Owner;
 use crate::error::errno;
 use crate::names::find::{CACHE_TIME, Detail, Freshness};
@@ -91,6 +91,10 @@ impl FileSystem {
     pub(crate) async fn update(self: &Arc<Self>, id: NodeId, update: Update) -> Result<Attributes> {
         let evictions = self.state().admit(id)?;
         update.size.map_or(Ok(()), check_size)?;
+        // Emptying a file has to work in a full cluster, and leaves nothing of its appends.
+        if let Some(size @ 1..) = update.size {
+            self.keep_appends_apart(id, Position::At(size)).await?;
+        }
         let updating = self.detach(async move |fs| {
             let turn = fs.turn(id).await?;
             // Staged chunks cannot be cut.

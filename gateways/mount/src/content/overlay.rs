@@ -9,6 +9,8 @@ use std::ops::Range;
 use gossamer_client::Bytes;
 use gossamer_client::mount::CHUNK_BYTES;
 
+use super::write::Position;
+
 /// Memory for a run beside its bytes.
 const RUN_BYTES: u64 = 128;
 
@@ -73,6 +75,15 @@ impl Overlay {
 
     pub(crate) fn append(&mut self, data: &Bytes) {
         self.place(self.size(), data);
+    }
+
+    /// Whether a change at this position would keep an append from following the end of a newer base. After a truncation, no base has a say
+    /// in the end.
+    pub(crate) fn would_pin_appends(&self, next: Position) -> bool {
+        match next {
+            Position::At(_) => !self.is_positioned && self.end > 0,
+            Position::End(_) => self.is_positioned && self.truncated.is_none(),
+        }
     }
 
     /// Makes the file at least this long.

@@ -50,6 +50,7 @@ impl FileSystem {
         let (Position::At(offset) | Position::End(offset)) = position;
         let (id, end) = (self.state().check(handle)?, offset.saturating_add(data.len() as u64));
         check_size(end)?;
+        self.keep_appends_apart(id, position).await?;
         self.wait_for_room().await;
         let _turn = self.turn(id).await?;
         let mut state = self.state();
@@ -76,9 +77,10 @@ impl FileSystem {
     }
 
     /// Makes a file at least this long. That reserves no space.
-    pub(crate) async fn extend(&self, handle: HandleId, size: u64) -> Result<()> {
+    pub(crate) async fn extend(self: &Arc<Self>, handle: HandleId, size: u64) -> Result<()> {
         check_size(size)?;
         let id = self.state().check(handle)?;
+        self.keep_appends_apart(id, Position::At(size)).await?;
         let _turn = self.turn(id).await?;
         let mut state = self.state();
         state.admit(id)?;
@@ -87,6 +89,14 @@ impl FileSystem {
             draft.touch();
             draft.content.extend(size);
         })
+    }
+
+    /// Stores a draft before it would have both appends and other changes. Its appends could then overwrite those of another client.
+    pub(super) async fn keep_appends_apart(self: &Arc<Self>, id: NodeId, next: Position) -> Result<()> {
+        let would_mix = self.with_node(id, |node| {
+            node.draft.as_ref().is_some_and(|draft| draft.content.would_pin_appends(next))
+        })?;
+        if would_mix && !self.is_exclusive() { self.commit(id).await } else { Ok(()) }
     }
 
     async fn wait_for_room(self: &Arc<Self>) {
