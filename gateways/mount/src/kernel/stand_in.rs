@@ -1,25 +1,28 @@
 //! Takes the place of the kernel in tests: turns system calls into the requests that Linux sends for them, without FUSE or privileges.
 //!
 //! # Invariants
-//! - No timer runs. What a mount does later by itself happens only in [`StandIn::pass_time`] and [`StandIn::wait_until_idle`].
+//! - No timer runs. What a mount does later by itself happens only in [`StandIn::pass_time`], [`StandIn::release_unused_leases`] and
+//!   [`StandIn::wait_until_idle`].
 //!
 //! # What it does not guarantee
-//! - It has no caches, checks no modes, and sends one request at a time, all as the main thread of this process.
+//! - It has no caches, checks neither modes nor types, forgets no node, and sends one request at a time, all as the main thread of this process.
 
 use std::process;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gossamer_client::mount::Replace;
+use gossamer_client::mount::{Replace, Xattrs};
 use gossamer_client::{Bytes, Client, Modified};
-use rustix::fs::FileType;
+use rustix::fs::{FileType, XattrFlags};
 use rustix::io::{Errno, Result};
 
-use crate::content::attributes::{Attributes, Update};
+use crate::content::attributes::{Attributes, Update, XattrUpdate};
 use crate::content::open::{HandleId, Purpose};
 use crate::content::write::Position;
-use crate::locks::LockOwner;
+pub use crate::locks::Sharing;
+use crate::locks::{Attempt, Lock, LockOwner, WHOLE_FILE};
 use crate::names::change::{Name, New};
+use crate::names::find::Freshness;
 use crate::names::path;
 use crate::node::NodeId;
 use crate::state::FileSystem;
@@ -49,7 +52,8 @@ pub struct Listed {
 /// What `stat` shows of a file, as far as a copy can have it, too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stat {
-    mode: u32,
+    /// Type and permissions.
+    pub mode: u32,
     owner: Owner,
     modified: Modified,
 }
@@ -62,7 +66,7 @@ impl StandIn {
         Ok(StandIn { fs: Arc::new(FileSystem::new(config, "/".to_owned(), volume, Some(session))) })
     }
 
-    /// `open` with `O_WRONLY | O_CREAT`.
+    /// `open` with `O_RDWR | O_CREAT`.
     pub async fn open(&self, path: &str) -> Result<Descriptor> {
         match self.open_existing(path, Purpose::Write).await {
             Err(Errno::NOENT) => self.create(path).await,
@@ -70,7 +74,7 @@ impl StandIn {
         }
     }
 
-    /// `open` with `O_WRONLY | O_CREAT | O_TRUNC`. The kernel truncates by a request of its own.
+    /// `open` with `O_RDWR | O_CREAT | O_TRUNC`. The kernel truncates by a request of its own.
     pub async fn open_truncated(&self, path: &str) -> Result<Descriptor> {
         match self.open_existing(path, Purpose::Write).await {
             Err(Errno::NOENT) => self.create(path).await,
@@ -79,9 +83,23 @@ impl StandIn {
         }
     }
 
+    /// `open` with `O_RDWR | O_CREAT | O_EXCL`.
+    pub async fn create(&self, path: &str) -> Result<Descriptor> {
+        let name = self.find_free_name(path).await?;
+        let new = self.describe_new(FileType::RegularFile);
+        let (made, handle) = self.fs.create(name, new, Purpose::Write, process::id()).await?;
+        Ok(Descriptor { node: made.id, handle })
+    }
+
     /// `pwrite`.
     pub async fn write(&self, file: &Descriptor, offset: u64, data: Bytes) -> Result<()> {
         if data.is_empty() { Ok(()) } else { self.fs.write(file.handle, Position::At(offset), data).await }
+    }
+
+    /// `write` with `O_APPEND`.
+    pub async fn append(&self, file: &Descriptor, data: Bytes) -> Result<()> {
+        let size = self.fs.with_node(file.node, |node| node.size())?;
+        self.fs.write(file.handle, Position::End(size), data).await
     }
 
     /// `ftruncate`.
@@ -92,6 +110,17 @@ impl StandIn {
     /// `fsync`.
     pub async fn sync(&self, file: &Descriptor) -> Result<()> {
         self.fs.sync(file.handle).await
+    }
+
+    /// `flock` with `LOCK_NB`; `None` unlocks. It does not wait for another mount to release a lease.
+    pub async fn lock(&self, file: &Descriptor, sharing: Option<Sharing>) -> Result<()> {
+        let owner = LockOwner::Flock(file.handle.0);
+        let Some(sharing) = sharing else {
+            self.fs.unlock(file.node, owner, &WHOLE_FILE);
+            return Ok(());
+        };
+        let lock = Lock { owner, handle: file.handle, range: WHOLE_FILE, sharing, pid: process::id() };
+        if self.fs.try_lock(file.node, &lock).await? == Attempt::Granted { Ok(()) } else { Err(Errno::AGAIN) }
     }
 
     /// `close` of a descriptor that has a duplicate, so that the file stays open.
@@ -108,14 +137,24 @@ impl StandIn {
     /// `open`, `fstat`, `read` and `close`.
     pub async fn read(&self, path: &str) -> Result<Bytes> {
         let file = self.open_existing(path, Purpose::Read).await?;
-        let size = self.fs.stat(file.node).await?.size;
-        let content = self.fs.read(file.node, file.handle, 0..size).await;
+        let content = self.read_from(&file, 0).await;
         self.close(file).await.and(content)
+    }
+
+    /// `fstat`, and `pread` up to the end.
+    pub async fn read_from(&self, file: &Descriptor, offset: u64) -> Result<Bytes> {
+        let size = self.fs.stat(file.node).await?.size;
+        self.fs.read(file.node, file.handle, offset..size).await
+    }
+
+    /// `readlink`.
+    pub async fn read_link(&self, path: &str) -> Result<Bytes> {
+        self.fs.read_link(self.find_node(path).await?).await
     }
 
     /// `stat`.
     pub async fn stat(&self, path: &str) -> Result<Stat> {
-        let Attributes { mode, owner, modified, .. } = self.look_up(&self.find_name(path).await?).await?;
+        let Attributes { mode, owner, modified, .. } = self.fs.stat(self.find_node(path).await?).await?;
         Ok(Stat { mode, owner, modified })
     }
 
@@ -123,6 +162,18 @@ impl StandIn {
     pub async fn change_mode(&self, path: &str, permissions: u32) -> Result<()> {
         let update = Update { permissions: Some(permissions), ..Update::default() };
         self.fs.update(self.find_node(path).await?, update).await.map(drop)
+    }
+
+    /// `listxattr` and `getxattr`.
+    pub async fn read_xattrs(&self, path: &str) -> Result<Xattrs> {
+        self.fs.xattrs(self.find_node(path).await?).await
+    }
+
+    /// `setxattr`, or `removexattr` without a value.
+    pub async fn change_xattr(&self, path: &str, name: &str, value: Option<Bytes>) -> Result<()> {
+        let flags = if value.is_some() { XattrFlags::empty() } else { XattrFlags::REPLACE };
+        let xattr = Some(XattrUpdate { name: name.to_owned(), value, flags });
+        self.fs.update(self.find_node(path).await?, Update { xattr, ..Update::default() }).await.map(drop)
     }
 
     /// `opendir`, `readdir` and `closedir`.
@@ -140,12 +191,13 @@ impl StandIn {
 
     /// `mkdir`.
     pub async fn make_folder(&self, path: &str) -> Result<()> {
-        let name = self.find_name(path).await?;
-        match self.look_up(&name).await {
-            Ok(_) => Err(Errno::EXIST),
-            Err(Errno::NOENT) => self.fs.make(name, self.describe_new(FileType::Directory)).await.map(drop),
-            Err(errno) => Err(errno),
-        }
+        self.fs.make(self.find_free_name(path).await?, self.describe_new(FileType::Directory)).await.map(drop)
+    }
+
+    /// `symlink`.
+    pub async fn make_link(&self, path: &str, target: Bytes) -> Result<()> {
+        let new = New { permissions: 0o777, content: target, ..self.describe_new(FileType::Symlink) };
+        self.fs.make(self.find_free_name(path).await?, new).await.map(drop)
     }
 
     /// `unlink` or `rmdir`.
@@ -166,11 +218,18 @@ impl StandIn {
         }
     }
 
-    /// Does what the timers of a mount would do after a long pause: stores all drafts, and merges the patches of closed files.
-    pub async fn pass_time(&self) {
+    /// Does what the timers of a mount would do after a long pause: stores all drafts, merges the patches of closed files, and brings open ones up to date.
+    pub async fn pass_time(&self) -> Result<()> {
         self.fs.start_commits(Duration::ZERO);
         self.wait_until_idle().await;
         self.fs.merge_patches(Duration::ZERO).await;
+        self.fs.catch_up(Freshness::Current).await
+    }
+
+    /// Releases the leases of files without locks, as a mount does when another one wants them.
+    pub async fn release_unused_leases(&self) -> Result<()> {
+        self.fs.release_leases(&self.fs.session().await?, Vec::new(), Duration::ZERO).await;
+        Ok(())
     }
 
     /// Waits for the work that no call has waited for. The caller sets the deadline.
@@ -181,11 +240,13 @@ impl StandIn {
         }
     }
 
-    async fn create(&self, path: &str) -> Result<Descriptor> {
+    async fn find_free_name(&self, path: &str) -> Result<Name> {
         let name = self.find_name(path).await?;
-        let new = self.describe_new(FileType::RegularFile);
-        let (made, handle) = self.fs.create(name, new, Purpose::Write, process::id()).await?;
-        Ok(Descriptor { node: made.id, handle })
+        match self.look_up(&name).await {
+            Ok(_) => Err(Errno::EXIST),
+            Err(Errno::NOENT) => Ok(name),
+            Err(errno) => Err(errno),
+        }
     }
 
     /// After `ESTALE` the kernel looks the path up again, once.

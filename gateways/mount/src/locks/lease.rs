@@ -126,11 +126,16 @@ impl FileSystem {
                 Ok(Err(_)) => return,
                 Err(_) => Vec::new(),
             };
-            self.release_leases(&session, wanted).await;
+            self.release_leases(&session, wanted, IDLE_TIME).await;
         }
     }
 
-    async fn release_leases(self: &Arc<Self>, session: &Session, mut wanted: Vec<Lease>) {
+    pub(crate) async fn release_leases(
+        self: &Arc<Self>,
+        session: &Session,
+        mut wanted: Vec<Lease>,
+        idle_for: Duration,
+    ) {
         let _leasing = self.leasing.lock().await;
         let (mut due, mut had_locks) = (Vec::new(), false);
         {
@@ -140,7 +145,7 @@ impl FileSystem {
                     held.phase = Phase::Wanted;
                 }
                 if !state.locks.is_locked(*id)
-                    && (held.phase != Phase::Held || held.used.elapsed() > IDLE_TIME)
+                    && (held.phase != Phase::Held || held.used.elapsed() >= idle_for)
                 {
                     held.phase = Phase::Releasing;
                     had_locks |= held.was_locked;

@@ -25,7 +25,8 @@ use crate::state::FileSystem;
 use lease::Cover;
 pub(crate) use lease::{HeldLease, LEASE_POLL_INTERVAL};
 pub(crate) use question::Question;
-pub(crate) use table::{Lock, LockOwner, Sharing, Table};
+pub use table::Sharing;
+pub(crate) use table::{Lock, LockOwner, Table};
 
 /// All bytes that a lock can cover.
 pub(crate) const WHOLE_FILE: Range<u64> = 0..1 << 63;

@@ -13,9 +13,12 @@ pub(crate) enum LockOwner {
     Flock(u64),
 }
 
+/// What a lock leaves to others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Sharing {
+pub enum Sharing {
+    /// Shared locks.
     Shared,
+    /// Nothing.
     Exclusive,
 }
 

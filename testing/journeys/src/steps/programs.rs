@@ -67,7 +67,7 @@ impl Step for Save {
                 let half = bytes.len() / 2;
                 let file = kernel.open_truncated(&path).await?;
                 kernel.write(&file, 0, bytes.slice(..half)).await?;
-                kernel.pass_time().await;
+                kernel.pass_time().await?;
                 kernel.write(&file, half as u64, bytes.slice(half..)).await?;
                 kernel.close(file).await
             }

@@ -1,0 +1,41 @@
+//! Scripts that show a former fault.
+
+use crate::script::Script;
+use crate::start_machine;
+use crate::step::Call::*;
+use crate::step::IfExists::*;
+use crate::step::Position::*;
+use crate::step::Side::*;
+use crate::step::{Data, Fd, Step};
+
+fn check_steps(steps: &[Step]) {
+    let script = Script::of_steps(steps);
+    script.run(&start_machine()).unwrap_or_else(|failure| panic!("{script}{failure}"));
+}
+
+#[test]
+fn an_append_after_another_write_overwrites_nothing() {
+    check_steps(&[
+        (Left, Open(Fd(0), "a", Keep)),
+        (Right, Open(Fd(0), "a", Keep)),
+        (Right, WriteAndSync(Fd(0), End, Data { first: 10, length: 5 })),
+        (Left, Write(Fd(0), At(0), Data { first: 20, length: 1 })),
+        (Left, WriteAndSync(Fd(0), End, Data { first: 30, length: 2 })),
+        (Right, Inspect("a")),
+    ]);
+}
+
+#[test]
+fn an_append_before_another_change_overwrites_nothing() {
+    for change in [Write(Fd(0), At(0), Data { first: 30, length: 1 }), Truncate(Fd(0), 6)] {
+        check_steps(&[
+            (Left, Open(Fd(0), "a", Keep)),
+            (Right, Open(Fd(0), "a", Keep)),
+            (Right, WriteAndSync(Fd(0), End, Data { first: 10, length: 5 })),
+            (Left, Write(Fd(0), End, Data { first: 20, length: 2 })),
+            (Left, change),
+            (Left, Fsync(Fd(0))),
+            (Right, Inspect("a")),
+        ]);
+    }
+}

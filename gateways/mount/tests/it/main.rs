@@ -1,0 +1,48 @@
+//! Compares two shared mounts of one folder with a model, in random system calls. It needs neither FUSE nor privileges.
+//!
+//! # Layout
+//! - [`step`]: the calls and their answers; [`dice`]: draws them
+//! - [`model`]: what they have to answer; [`mounts`]: what they do answer
+//! - [`script`]: compares the two, and shrinks a failure; [`kept`]: steps that show a former fault
+//!
+//! # What it does not guarantee
+//! - Anything about the kernel and its caches, concurrent calls, exclusive mounts, `fcntl` locks, times, or a cluster that fails.
+
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod dice;
+mod kept;
+mod model;
+mod mounts;
+mod script;
+mod step;
+
+use std::ops::Range;
+
+use gossamer_in_process::Machine;
+
+use crate::script::Script;
+
+/// Unless `GOSSAMER_MOUNT_SEEDS` has another range.
+const SEEDS: Range<u64> = 0..16;
+
+#[test]
+fn mounts_answer_like_the_model() {
+    let seeds = std::env::var("GOSSAMER_MOUNT_SEEDS").map_or(SEEDS, |range| {
+        let (start, end) = range.split_once("..").expect("a range such as 0..100");
+        start.parse().unwrap()..end.parse().unwrap()
+    });
+    for seed in seeds {
+        let machine = start_machine();
+        let script = Script::draw(seed);
+        if let Err(failure) = script.run(&machine) {
+            eprintln!("shrinking seed {seed}, which fails at {failure}");
+            let (script, failure) = script.shrink(&machine, failure);
+            panic!("seed {seed}:\n{script}{failure}");
+        }
+    }
+}
+
+fn start_machine() -> Machine {
+    Machine::start(tempfile::tempdir().unwrap()).unwrap()
+}
