@@ -117,7 +117,7 @@ impl Copies {
         if !self.has_replayed() {
             return Ok(None);
         }
-        let pending = self.chunks.begin_drop(after)?;
+        let pending = self.chunks.lock().begin_drop(after)?;
         // Read afterwards, so that it includes the entries that have named the chunks.
         let applied = self.catalogue.applied();
         let (placement, configs) = (&pending.placement, applied.membership.unwrap_or_default().configs);
@@ -159,8 +159,9 @@ impl Copies {
         if round.began.elapsed() > DROP_TIMEOUT {
             return Ok(Vec::new());
         }
-        let permitted = round.awaited.iter().filter(|(_, nodes)| nodes.is_empty()).map(|(hash, _)| *hash);
-        self.chunks.finish_drop(&round.pending, permitted.collect())
+        let permitted =
+            round.awaited.iter().filter(|(_, nodes)| nodes.is_empty()).map(|(hash, _)| *hash).collect();
+        self.chunks.lock().finish_drop(&round.pending, permitted)
     }
 
     /// Whether no file counts on this node's bulk chunks, nor will under its placement. Does not block.

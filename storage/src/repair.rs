@@ -139,7 +139,7 @@ impl Repair {
         }
         let settle = move |chunks: &Chunks| {
             chunks.sync()?;
-            chunks.settle(&held)?;
+            chunks.lock().settle(&held)?;
             Ok(held.len())
         };
         self.blocking(settle).await

@@ -11,8 +11,8 @@ use gossamer_proto::hash::Hash;
 use gossamer_world::World;
 use gossamer_world::files::{File, Files, Mode};
 
-use crate::storage::catalogue::chunk_refs::{ChunkRefs, IndexGuard};
-use crate::storage::extents::{ChunkError, Owner};
+use crate::storage::catalogue::chunk_refs::ChunkRefs;
+use crate::storage::extents::{ChunkError, LockedIndex, Owner};
 use crate::storage::kv::backend::{Backend, BackendError};
 use crate::storage::kv::memory::Memory;
 use crate::storage::kv::runs::on_disk;
@@ -89,14 +89,20 @@ fn open_sled(dir: &Path) -> Result<Arc<dyn Backend>, BackendError> {
 pub(super) struct NoChunkRefs;
 
 impl ChunkRefs for NoChunkRefs {
-    fn put(&self, _txn: &mut Transaction<'_>, _chunks: &[(Hash, Bytes)]) -> Result<(), ChunkError> {
-        Ok(())
-    }
-
     fn refuse(&self, _index: u64) {}
 
-    fn lock(&self) -> Box<dyn IndexGuard + '_> {
-        Box::new(self)
+    fn lock(&self) -> Box<dyn LockedIndex + '_> {
+        Box::new(NoChunkRefs)
+    }
+
+    fn reset_references(&self) -> Result<(), BackendError> {
+        Ok(())
+    }
+}
+
+impl LockedIndex for NoChunkRefs {
+    fn put(&self, _txn: &mut Transaction<'_>, _chunks: &[(Hash, Bytes)]) -> Result<(), ChunkError> {
+        Ok(())
     }
 
     fn reference(
@@ -121,10 +127,6 @@ impl ChunkRefs for NoChunkRefs {
     }
 
     fn collected(&self, _txn: &mut Transaction<'_>, _number: u64) {}
-
-    fn reset_references(&self) -> Result<(), BackendError> {
-        Ok(())
-    }
 }
 
 #[cfg(test)]

@@ -67,7 +67,7 @@ impl Spread {
     async fn follow_placement(&self) {
         let mut changes = self.copies.catalogue.access_changes();
         loop {
-            match self.stores(|copies| copies.chunks.reconcile_some()).await {
+            match self.stores(|copies| copies.chunks.lock().reconcile_some()).await {
                 Ok(true) => sleep(STEP_PAUSE).await,
                 // This cannot fail, because the catalogue has the other end.
                 Ok(false) => drop(changes.changed().await),

@@ -128,7 +128,7 @@ impl Catalogue {
             marks: state::decode_marks(backend.get(&state::MARKS_KEY)?)?,
             ..Head::default()
         };
-        chunks.place(&head.placement);
+        chunks.lock().place(&head.placement);
         Ok(Catalogue {
             backend,
             chunks,

@@ -105,11 +105,11 @@ impl Catalogue {
 
     /// Writes rows. For each current or old record among them, adds the references to its chunks.
     fn write_some(&self, rows: Vec<(Bytes, Bytes)>) -> Result<(), BackendError> {
-        let _index = self.chunks.lock();
+        let index = self.chunks.lock();
         let mut txn = Transaction::new(&*self.backend);
         for (key, value) in rows {
             if key == placement::KEY {
-                self.chunks.place(&placement::decode(Some(value.clone()))?);
+                index.place(&placement::decode(Some(value.clone()))?);
             }
             let record = match key.first() {
                 Some(&file::KIND) => Some(file::decode(value.clone())?),
@@ -117,7 +117,7 @@ impl Catalogue {
                 _ => None,
             };
             if let Some(record) = record {
-                references::add_all(&*self.chunks, &mut txn, &record)?;
+                references::add_all(&*index, &mut txn, &record)?;
             }
             txn.set(key, value);
         }
@@ -128,13 +128,13 @@ impl Catalogue {
         let globals = globals::decode(self.backend.get(&globals::KEY)?)?;
         let settings = setting::read(&*self.backend)?;
         let access = Some(Arc::new(Access::read(&*self.backend)?));
-        let _index = self.chunks.lock();
+        let index = self.chunks.lock();
         let mut txn = Transaction::new(&*self.backend);
         let snapshots = snapshot::existing(&txn)?;
         let mounts = Sessions::read(&txn)?;
         let placement = placement::decode(txn.get(&placement::KEY)?)?;
-        self.chunks.place(&placement);
-        self.chunks.collected(&mut txn, globals.collect_number);
+        index.place(&placement);
+        index.collected(&mut txn, globals.collect_number);
         txn.set(state::KEY, state::encode(&applied, digest));
         txn.remove(state::REPLACING_KEY);
         self.resume_feed(&applied);

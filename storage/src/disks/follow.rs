@@ -163,7 +163,7 @@ impl Disks {
         };
         let Some(position) = following.bays.iter().position(is_emptied) else { return Ok(()) };
         let (mut editor, bay) = (Editor::open(&self.world, &self.folder)?, &following.bays[position]);
-        if editor.list().disks.contains(&bay.listed) && chunks.release_if_empty(bay.slot()) {
+        if editor.list().disks.contains(&bay.listed) && chunks.lock().release_if_empty(bay.slot()) {
             editor.forget(Path::new(&bay.listed.path))?;
             editor.save()?;
             following.bays.remove(position).clear();

@@ -110,7 +110,7 @@ fn readable(chunks: &Chunks, hashes: &[Hash]) -> usize {
 fn every_disk_adds_room() {
     let machine = Machine::new();
     let (_disks, chunks) = machine.start();
-    chunks.replayed();
+    chunks.lock().replayed();
     let hashes = machine.store(&chunks, 2 * ((DISK_BYTES - RESERVE_BYTES) / 66_100));
     let (hash, data) = chunk(1000, LARGE_BYTES);
     let refused = chunks.put(hash, &data, Purpose::Upload);

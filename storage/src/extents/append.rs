@@ -6,9 +6,11 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::WRITE_BACK_BYTES;
-use gossamer_world::{File, files::Mode};
+use gossamer_world::File;
+use gossamer_world::files::Mode;
 
 use super::disk::{Disk, on_disk};
+use super::lock::HeldLock;
 use super::record::{self, EXTENT_HEADER_BYTES, ExtentHeader, Location, RECORD_HEADER_BYTES};
 use super::{ChunkError, Chunks, locked};
 
@@ -164,7 +166,7 @@ impl Layout {
 }
 
 impl Chunks {
-    /// Writes a record whose space was claimed. The caller then writes its index row and calls [`Disk::indexed`].
+    /// Writes a record whose space was claimed. It is pending until [`Disk::indexed`].
     pub(super) fn append(
         &self,
         disk: &Disk,
@@ -271,8 +273,8 @@ impl Disk {
         }
     }
 
-    /// Notes that the index rows of these records are written or not needed. Called under the index lock.
-    pub(super) fn indexed(&self, appended: &[AppendedRecord]) {
+    /// Notes that the index rows of these records are written or not needed.
+    pub(super) fn indexed(&self, _: &HeldLock<'_>, appended: &[AppendedRecord]) {
         let mut layout = locked(&self.layout);
         for AppendedRecord(at) in appended {
             layout.pending.remove(&(at.extent, at.offset));

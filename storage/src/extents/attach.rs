@@ -86,7 +86,7 @@ impl Chunks {
                 for (hash, value) in &page {
                     let at = rows::read_location(value)?;
                     if Slot::of(at.extent) == disk.slot {
-                        self.forget_locked(hash, &at, Loss::Crash)?;
+                        guard.forget_record(hash, &at, Loss::Crash)?;
                     }
                 }
                 drop(guard);
@@ -106,15 +106,6 @@ impl Chunks {
         if let Ok(disk) = self.disk_of(slot.extent(0)) {
             disk.takes_large.store(takes_large, Ordering::Relaxed);
         }
-    }
-
-    /// Takes a chunk disk out if it holds nothing, and returns whether it did. A write that is under way goes to another one.
-    pub(crate) fn release_if_empty(&self, slot: Slot) -> bool {
-        let _guard = self.lock();
-        let empty = self.disk_of(slot.extent(0)).ok().filter(|disk| locked(&disk.layout).extents.is_empty());
-        empty
-            .and_then(|disk| disk.detachable.as_ref().map(|files| files.detach(Detached::Released)))
-            .is_some()
     }
 
     /// Returns the sizes of a disk that is in use, and why its chunks do not move if they should.

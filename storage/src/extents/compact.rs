@@ -9,16 +9,16 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
 use gossamer_records::hash::Hash;
-use gossamer_world::{File, files::Mode};
+use gossamer_world::File;
+use gossamer_world::files::Mode;
 
 use super::append::{AppendedRecord, Extent};
 use super::disk::Disk;
+use super::index::Copied;
 use super::lock::yield_lock;
 use super::pressure::Urgency;
-use super::record::Location;
 use super::walk::Records;
-use super::{ChunkError, Chunks, Purpose, locked, rows};
-use crate::kv::backend::Batch;
+use super::{ChunkError, Chunks, Purpose, locked};
 
 /// Number of chunks whose rows are moved in one batch, while the index is locked. An extent may have a hundred thousand small ones.
 const STEP_CHUNKS: usize = 1024;
@@ -39,15 +39,6 @@ pub(super) enum Destination<'a> {
     /// To the end of their own disk, whose reserve they may use.
     Same(&'a Arc<Disk>),
     OtherDisks,
-}
-
-/// A chunk that has been copied.
-struct Copied {
-    hash: Hash,
-    from: Location,
-    to: Location,
-    /// The disk of the copy.
-    disk: Arc<Disk>,
 }
 
 /// The end of an extent, in which no chunk lives any more.
@@ -130,10 +121,9 @@ impl Chunks {
 
     /// Returns the extent that yields the most space for the least work, if any is worth it.
     fn choose(&self, disk: &Disk, urgency: Urgency, budget: u64) -> Option<(u64, Extent)> {
-        // Taken under the index lock: a writer holds it until the record's row is written. A row that appeared later would look like
-        // that of a record with a damaged header.
-        let _index = self.lock();
-        let mut layout = locked(&disk.layout);
+        // A row that appeared later would look like that of a record with a damaged header.
+        let guard = self.lock();
+        let mut layout = guard.lock_layout(disk);
         let is_sparse = |extent: &Extent| urgency.takes(extent) && extent.blocked_by <= budget;
         // Closed before anything is copied into it, which would then have to be copied again.
         if urgency != Urgency::Relaxed && layout.active().as_ref().is_some_and(is_sparse) {
@@ -178,10 +168,10 @@ impl Chunks {
             if step > 0 {
                 yield_lock();
             }
-            let _guard = self.lock();
+            let guard = self.lock();
             // The copies of later steps stay pending until their rows are written, too. After a kill, they are found again.
-            part.iter().for_each(|copy| copy.disk.indexed(&[AppendedRecord(copy.to)]));
-            moved = moved.and_then(|()| self.move_rows(part));
+            part.iter().for_each(|copy| guard.note_indexed(&copy.disk, &[AppendedRecord(copy.to)]));
+            moved = moved.and_then(|()| guard.move_rows(part));
         }
         copied.and(moved)
     }
@@ -213,24 +203,6 @@ impl Chunks {
             copies.push(Copied { hash, from, to, disk });
         }
         Ok(())
-    }
-
-    fn move_rows(&self, copies: &[Copied]) -> Result<(), ChunkError> {
-        copies.iter().try_for_each(|copy| copy.disk.check())?;
-        let mut batch = Batch::new();
-        for Copied { hash, from, to, .. } in copies {
-            if self.location_row(hash)? == Some(*from) {
-                batch.push((rows::of(b'L', hash), Some(rows::location(to))));
-                self.lose(from);
-                self.gain(to);
-            }
-        }
-        batch.extend(
-            copies
-                .chunk_by(|one, next| one.disk.slot == next.disk.slot)
-                .map(|same| same[0].disk.watermark_row()),
-        );
-        Ok(self.backend.write(batch)?)
     }
 }
 

@@ -15,6 +15,7 @@ use gossamer_records::limits::CATALOGUE_CACHE_BYTES;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
+use super::index::IndexGuard;
 use super::{Chunks, locked, rows};
 use crate::kv::backend::BackendError;
 use crate::kv::transaction::Transaction;
@@ -60,21 +61,6 @@ impl Chunks {
         &self.deferred.due
     }
 
-    /// Notes a chunk that has lost a reference, unless it is better looked at now. Returns whether it was noted.
-    pub(super) fn try_defer(&self, txn: &mut Transaction<'_>, hash: &Hash) -> Result<bool, BackendError> {
-        let is_deferred = self.backend.row_bytes() >= Some(LARGE_CATALOGUE_BYTES)
-            && locked(&self.deferred.suspended_at).is_none_or(|at| at.elapsed() >= EXACT_TIME)
-            // With a placement, the other references decide whether this node wants the chunk.
-            && !self.is_placed()
-            // A deleted file must stop counting as damaged.
-            && txn.get(&rows::key(b'M', hash))?.is_none();
-        if is_deferred && txn.get(&rows::key(b'D', hash))?.is_none() {
-            txn.set(rows::of(b'D', hash), Bytes::new());
-            self.deferred.add(1);
-        }
-        Ok(is_deferred)
-    }
-
     /// Looks at up to `limit` deferred chunks after `after`, and tags those that no record names. Returns where to continue, or `None` at
     /// the end.
     pub(crate) fn tag_deferred(
@@ -87,17 +73,34 @@ impl Chunks {
             self.is_referenced(&hash)?;
             self.location_row(&hash)?;
         }
-        let _guard = self.lock();
+        let guard = self.lock();
         let page = self.page(b'D', after.as_ref(), limit)?;
         let mut txn = Transaction::new(&*self.backend);
         for (hash, _) in &page {
             txn.remove(rows::of(b'D', hash));
             if !self.is_referenced(hash)? {
-                self.release_chunk(&mut txn, hash, None)?;
+                guard.release_chunk(&mut txn, hash, None)?;
             }
         }
         self.backend.write(txn.into_batch())?;
         self.deferred.count.fetch_sub(page.len() as u64, Ordering::Relaxed);
         Ok(page.last().map(|(hash, _)| *hash))
+    }
+}
+
+impl IndexGuard<'_> {
+    /// Notes a chunk that has lost a reference, unless it is better looked at now. Returns whether it was noted.
+    pub(super) fn try_defer(&self, txn: &mut Transaction<'_>, hash: &Hash) -> Result<bool, BackendError> {
+        let is_deferred = self.index.backend.row_bytes() >= Some(LARGE_CATALOGUE_BYTES)
+            && locked(&self.index.deferred.suspended_at).is_none_or(|at| at.elapsed() >= EXACT_TIME)
+            // With a placement, the other references decide whether this node wants the chunk.
+            && !self.index.is_placed()
+            // A deleted file must stop counting as damaged.
+            && txn.get(&rows::key(b'M', hash))?.is_none();
+        if is_deferred && txn.get(&rows::key(b'D', hash))?.is_none() {
+            txn.set(rows::of(b'D', hash), Bytes::new());
+            self.index.deferred.add(1);
+        }
+        Ok(is_deferred)
     }
 }

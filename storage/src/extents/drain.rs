@@ -15,15 +15,16 @@ impl Chunks {
 
     /// Moves the large chunks of one extent to other disks. Returns false if there is none, or no room.
     pub(super) fn drain_one(&self, disk: &Disk) -> Result<bool, ChunkError> {
-        let index = self.lock();
-        let mut layout = locked(&disk.layout);
+        let guard = self.lock();
+        let mut layout = guard.lock_layout(disk);
         if layout.active().is_some_and(|active| active.large > 0 || !disk.is_folder()) {
             layout.close_active();
         }
         let Some((number, extent)) = layout.sealed().find(|(_, extent)| extent.large > 0) else {
             return Ok(false);
         };
-        drop((layout, index));
+        drop(layout);
+        drop(guard);
         let moved = self.live_records(number, extent.live).and_then(|mut records| {
             records.retain(|(_, at)| at.is_large());
             self.move_chunks(records, Destination::OtherDisks)

@@ -73,9 +73,8 @@ impl Chunks {
     fn unlink_from(&self, disk: &Disk, max_bytes: u64) -> Result<u64, ChunkError> {
         let (pools, mut unlinked) = (Vec::from_iter(self.pools_of(disk)), 0);
         loop {
-            // Records whose rows are still to be written do not count as live yet. While this lock is held, no rows are written.
-            let index = self.lock();
-            let mut layout = locked(&disk.layout);
+            let guard = self.lock();
+            let mut layout = guard.lock_layout(disk);
             let dead = layout.sealed().find(|(_, extent)| extent.live == 0);
             let Some((number, extent)) = dead else { return Ok(unlinked) };
             if unlinked > 0 && unlinked + extent.end > max_bytes {
@@ -83,7 +82,8 @@ impl Chunks {
             }
             pools.iter().for_each(|pool| self.pressure(*pool).removing(unlinked + extent.end));
             layout.extents.remove(&number);
-            drop((layout, index));
+            drop(layout);
+            drop(guard);
             disk.handles.forget(number);
             // The directory is not synced afterwards: if the file comes back, the next start indexes it, and its chunks are freed again.
             disk.files.remove(&disk.path(number))?;

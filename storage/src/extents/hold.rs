@@ -28,10 +28,10 @@ impl Chunks {
 impl Drop for BackupHold {
     fn drop(&mut self) {
         if let Some(chunks) = self.0.upgrade() {
-            let _guard = chunks.lock();
+            let guard = chunks.lock();
             chunks.counts.backup_holds.fetch_sub(1, Ordering::Relaxed);
             // An idle cluster proposes no further Collect.
-            chunks.index.collect_due.store(true, Ordering::Relaxed);
+            guard.held.wake_collect();
         }
     }
 }

@@ -2,16 +2,21 @@
 
 use std::io;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, MutexGuard};
 
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
+use gossamer_world::detachable::Detached;
 use gossamer_world::files::is_bad_sector;
 
+use super::append::{AppendedRecord, Layout};
+use super::disk::{Disk, Slot};
+use super::lock::HeldLock;
 use super::record::{self, Location, RECORD_HEADER_BYTES};
-use super::rows::Missing;
+use super::rows::{self, Missing};
 use super::share::Need;
-use super::{ChunkError, Chunks, Payload, Purpose, locked, rows};
+use super::{ChunkError, Chunks, Payload, Purpose, locked};
 use crate::kv::backend::{BackendError, Batch, Row};
 use crate::kv::transaction::Transaction;
 
@@ -25,6 +30,21 @@ pub(super) enum Loss {
     Crash,
 }
 
+/// A chunk that has been copied.
+pub(super) struct Copied {
+    pub(super) hash: Hash,
+    pub(super) from: Location,
+    pub(super) to: Location,
+    /// The disk of the copy.
+    pub(super) disk: Arc<Disk>,
+}
+
+/// The locked index. Rules that hold only under the lock are its methods. One that takes it by value writes its rows, and releases the lock.
+pub struct IndexGuard<'a> {
+    pub(super) index: &'a Chunks,
+    pub(super) held: HeldLock<'a>,
+}
+
 impl Chunks {
     /// Stores a chunk whose hash the caller has checked. It is readable when this returns, and durable after `sync`. If the chunk is
     /// already held, nothing is written, but it is protected as by [`Chunks::pin`].
@@ -34,25 +54,16 @@ impl Chunks {
             return Ok(());
         }
         self.sync_if_due()?;
-        let (disk, at, _guard) = loop {
+        let (disk, at, guard) = loop {
             let (disk, appended) = self.place(&hash, data, purpose)?;
             let guard = self.lock();
-            disk.indexed(&[appended]);
+            guard.note_indexed(&disk, &[appended]);
             // The rows of a disk that is out may have been removed already.
             if !disk.is_out() {
                 break (disk, appended.0, guard);
             }
         };
-        if purpose == Purpose::Upload {
-            locked(&self.unreferenced).protect();
-        }
-        if self.locate_or_forget(&hash)?.is_some() {
-            // Another task stored the chunk first. This record is dead space.
-            return Ok(());
-        }
-        let mut batch = self.rows_of(&hash, &at, &rows::number(self.collect_number()))?;
-        batch.push(disk.watermark_row());
-        Ok(self.backend.write(batch)?)
+        guard.add_chunk(&disk, hash, at, purpose)
     }
 
     /// Returns the chunk's bytes, or `None` if it is not held. Checks only that the record belongs to the chunk; the receiver checks the
@@ -108,55 +119,7 @@ impl Chunks {
     /// Returns those of `hashes` that are not held. The others are protected until the second Collect from now.
     pub fn pin(&self, hashes: &[Hash]) -> Result<Vec<Hash>, ChunkError> {
         self.check()?;
-        let _guard = self.lock();
-        let now = rows::number(self.collect_number());
-        let mut absent = Vec::new();
-        let mut batch = Batch::new();
-        for hash in hashes {
-            if self.locate(hash)?.is_none() {
-                absent.push(*hash);
-            } else {
-                batch.extend(self.protected(hash, &now)?);
-            }
-        }
-        if !batch.is_empty() {
-            self.backend.write(batch)?;
-        }
-        Ok(absent)
-    }
-
-    /// Returns the row that protects a held chunk until the second Collect after `now`, if it needs one. Called under the index lock.
-    pub(super) fn protected(&self, hash: &Hash, now: &Bytes) -> Result<Option<Row>, BackendError> {
-        self.cancel_drop(hash);
-        let row = rows::of(b'U', hash);
-        let Some(tag) = self.backend.get(&row)? else { return Ok(None) };
-        locked(&self.unreferenced).protect();
-        Ok((tag != now).then(|| (row, Some(now.clone()))))
-    }
-
-    /// Returns the rows of a newly stored chunk, to be written together with the watermark. Called under the index lock.
-    pub(super) fn rows_of(&self, hash: &Hash, at: &Location, now: &Bytes) -> Result<Batch, BackendError> {
-        self.gain(at);
-        self.cancel_drop(hash);
-        let mut rows = Batch::with_capacity(3);
-        rows.push((rows::of(b'L', hash), Some(rows::location(at))));
-        // A chunk that a record names has an M row until it is held. Usually nothing is missing, which saves the look-up.
-        if self.counts.health.missing() > 0 && self.backend.get(&rows::of(b'M', hash))?.is_some() {
-            // The M row stays until `settle`, after a sync has made the chunk durable.
-            self.index.repair_due.store(true, Ordering::Relaxed);
-        } else if self.is_placed() && self.is_referenced(hash)? {
-            rows.extend(self.surplus_rows(hash, (self.need(hash)? == Need::Elsewhere).then(|| at.span()))?);
-        } else {
-            rows.push((rows::of(b'U', hash), Some(now.clone())));
-            locked(&self.unreferenced).add(at.span());
-        }
-        Ok(rows)
-    }
-
-    fn surplus_rows(&self, hash: &Hash, bytes: Option<u64>) -> Result<Batch, BackendError> {
-        let mut txn = Transaction::new(&*self.backend);
-        self.set_surplus(&mut txn, hash, bytes)?;
-        Ok(txn.into_batch())
+        self.lock().pin(hashes)
     }
 
     /// Returns whether the chunk is held now. To keep it, use [`Chunks::pin`].
@@ -181,24 +144,6 @@ impl Chunks {
         rows.map(|(hash, value)| Ok((hash, rows::read_missing(&value)?.length as usize))).collect()
     }
 
-    /// Stops counting those of `hashes` as missing that are held. Allowed only after a `sync` that began when they were already held.
-    pub(crate) fn settle(&self, hashes: &[Hash]) -> Result<(), ChunkError> {
-        let _guard = self.lock();
-        let (mut batch, mut settled) = (Batch::new(), Vec::new());
-        for hash in hashes {
-            let row = rows::of(b'M', hash);
-            if self.locate(hash)?.is_some()
-                && let Some(value) = self.backend.get(&row)?
-            {
-                settled.push(rows::read_missing(&value)?);
-                batch.push((row, None));
-            }
-        }
-        self.backend.write(batch)?;
-        settled.into_iter().for_each(|chunk| self.counts.health.regain(chunk));
-        Ok(())
-    }
-
     /// Returns about `limit` chunks after `after` that some record names, each once. Empty at the end.
     pub(crate) fn referenced(&self, after: Option<Hash>, limit: usize) -> Result<Vec<Hash>, BackendError> {
         let mut hashes: Vec<Hash> =
@@ -210,26 +155,7 @@ impl Chunks {
     /// Returns whether this chunk is wanted here but not held. If a damaged store has lost the row with the chunk's location, the
     /// loss is only discovered here, and the chunk is reported to the repair task.
     pub fn is_missing(&self, hash: &Hash) -> Result<bool, BackendError> {
-        let _guard = self.lock();
-        if self.locate_or_forget(hash)?.is_some() {
-            return Ok(false);
-        }
-        let need = self.need(hash)?;
-        if !need.is_wanted() {
-            return Ok(false);
-        }
-        let row = rows::of(b'M', hash);
-        if self.backend.get(&row)?.is_none() {
-            let lost =
-                Missing { bad: !self.is_reconciling(), is_bulk: need.is_bulk(), ..Missing::new(CHUNK_BYTES) };
-            self.backend.write(vec![(row, Some(rows::missing(lost)))])?;
-            self.counts.health.lose(lost);
-            if lost.bad {
-                self.counts.health.found_bad(true);
-            }
-            self.index.repair_due.store(true, Ordering::Relaxed);
-        }
-        Ok(true)
+        self.lock().confirm_missing(hash)
     }
 
     fn read(&self, hash: &Hash, check: bool) -> Result<Option<Bytes>, ChunkError> {
@@ -260,7 +186,7 @@ impl Chunks {
                 }
             };
             tracing::warn!(%hash, extent = at.extent, offset = at.offset, error = ?unreadable, "chunk is damaged on disk");
-            if self.forget(hash, &at, Loss::Disk)? {
+            if self.lock().forget(hash, &at, Loss::Disk)? {
                 return Err(ChunkError::Corrupt(*hash));
             }
         }
@@ -273,54 +199,228 @@ impl Chunks {
         Ok(record::is_record_of(&record, hash, at.length).then(|| record.slice(RECORD_HEADER_BYTES..)))
     }
 
-    /// Removes a lost record from the index, unless the chunk has moved or gone meanwhile.
-    pub(super) fn forget(&self, hash: &Hash, at: &Location, loss: Loss) -> Result<bool, ChunkError> {
-        let _guard = self.lock();
-        if self.location_row(hash)? != Some(*at) {
+    /// Returns the number of the last applied Collect, or 0 if there was none.
+    pub(crate) fn collect_number(&self) -> u64 {
+        self.counts.collect.load(Ordering::Relaxed)
+    }
+}
+
+impl IndexGuard<'_> {
+    /// Locks the layout of a disk. Its sealed extents are then reliable, because no writer is between a record and its row.
+    pub(super) fn lock_layout<'a>(&'a self, disk: &'a Disk) -> MutexGuard<'a, Layout> {
+        locked(&disk.layout)
+    }
+
+    /// Notes that these records get their rows before the lock is released, or need none.
+    pub(super) fn note_indexed(&self, disk: &Disk, appended: &[AppendedRecord]) {
+        disk.indexed(&self.held, appended);
+    }
+
+    pub(super) fn add_chunk(
+        self,
+        disk: &Disk,
+        hash: Hash,
+        at: Location,
+        purpose: Purpose,
+    ) -> Result<(), ChunkError> {
+        if purpose == Purpose::Upload {
+            locked(&self.index.unreferenced).protect();
+        }
+        if self.locate_or_forget(&hash)?.is_some() {
+            // Another task stored the chunk first. This record is dead space.
+            return Ok(());
+        }
+        let mut batch = self.rows_of(&hash, &at, &rows::number(self.index.collect_number()))?;
+        batch.push(disk.watermark_row());
+        Ok(self.index.backend.write(batch)?)
+    }
+
+    pub(super) fn add_fetched(
+        self,
+        absent: &[(Hash, &Bytes)],
+        appended: &[AppendedRecord],
+    ) -> Result<(), BackendError> {
+        self.note_indexed(&self.index.folder, appended);
+        let (tag, mut batch) =
+            (rows::number(self.index.collect_number()), Vec::with_capacity(absent.len() + 1));
+        for ((hash, _), AppendedRecord(at)) in absent.iter().zip(appended) {
+            // Otherwise another task stored the chunk first, and this record is dead space.
+            if self.locate_or_forget(hash)?.is_none() {
+                batch.extend(self.rows_of(hash, at, &tag)?);
+            }
+        }
+        batch.push(self.index.folder.watermark_row());
+        self.index.backend.write(batch)
+    }
+
+    pub(super) fn pin(self, hashes: &[Hash]) -> Result<Vec<Hash>, ChunkError> {
+        let now = rows::number(self.index.collect_number());
+        let mut absent = Vec::new();
+        let mut batch = Batch::new();
+        for hash in hashes {
+            if self.index.locate(hash)?.is_none() {
+                absent.push(*hash);
+            } else {
+                batch.extend(self.protected(hash, &now)?);
+            }
+        }
+        if !batch.is_empty() {
+            self.index.backend.write(batch)?;
+        }
+        Ok(absent)
+    }
+
+    /// Returns the row that protects a held chunk until the second Collect after `now`, if it needs one.
+    pub(super) fn protected(&self, hash: &Hash, now: &Bytes) -> Result<Option<Row>, BackendError> {
+        self.cancel_drop(hash);
+        let row = rows::of(b'U', hash);
+        let Some(tag) = self.index.backend.get(&row)? else { return Ok(None) };
+        locked(&self.index.unreferenced).protect();
+        Ok((tag != now).then(|| (row, Some(now.clone()))))
+    }
+
+    /// Returns the rows of a newly stored chunk, to be written together with the watermark.
+    pub(super) fn rows_of(&self, hash: &Hash, at: &Location, now: &Bytes) -> Result<Batch, BackendError> {
+        self.index.gain(at);
+        self.cancel_drop(hash);
+        let mut rows = Batch::with_capacity(3);
+        rows.push((rows::of(b'L', hash), Some(rows::location(at))));
+        // A chunk that a record names has an M row until it is held. Usually nothing is missing, which saves the look-up.
+        if self.index.counts.health.missing() > 0 && self.index.backend.get(&rows::of(b'M', hash))?.is_some()
+        {
+            // The M row stays until `settle`, after a sync has made the chunk durable.
+            self.held.wake_repair();
+        } else if self.index.is_placed() && self.index.is_referenced(hash)? {
+            rows.extend(
+                self.surplus_rows(hash, (self.index.need(hash)? == Need::Elsewhere).then(|| at.span()))?,
+            );
+        } else {
+            rows.push((rows::of(b'U', hash), Some(now.clone())));
+            locked(&self.index.unreferenced).add(at.span());
+        }
+        Ok(rows)
+    }
+
+    fn surplus_rows(&self, hash: &Hash, bytes: Option<u64>) -> Result<Batch, BackendError> {
+        let mut txn = Transaction::new(&*self.index.backend);
+        self.set_surplus(&mut txn, hash, bytes)?;
+        Ok(txn.into_batch())
+    }
+
+    /// Points the rows to the copies, unless their chunks have moved or gone meanwhile.
+    pub(super) fn move_rows(self, copies: &[Copied]) -> Result<(), ChunkError> {
+        copies.iter().try_for_each(|copy| copy.disk.check())?;
+        let mut batch = Batch::new();
+        for Copied { hash, from, to, .. } in copies {
+            if self.index.location_row(hash)? == Some(*from) {
+                batch.push((rows::of(b'L', hash), Some(rows::location(to))));
+                self.index.lose(from);
+                self.index.gain(to);
+            }
+        }
+        batch.extend(
+            copies
+                .chunk_by(|one, next| one.disk.slot == next.disk.slot)
+                .map(|same| same[0].disk.watermark_row()),
+        );
+        Ok(self.index.backend.write(batch)?)
+    }
+
+    /// Stops counting those of `hashes` as missing that are held. Allowed only after a `sync` that began when they were already held.
+    pub(crate) fn settle(self, hashes: &[Hash]) -> Result<(), ChunkError> {
+        let (mut batch, mut settled) = (Batch::new(), Vec::new());
+        for hash in hashes {
+            let row = rows::of(b'M', hash);
+            if self.index.locate(hash)?.is_some()
+                && let Some(value) = self.index.backend.get(&row)?
+            {
+                settled.push(rows::read_missing(&value)?);
+                batch.push((row, None));
+            }
+        }
+        self.index.backend.write(batch)?;
+        settled.into_iter().for_each(|chunk| self.index.counts.health.regain(chunk));
+        Ok(())
+    }
+
+    pub(super) fn confirm_missing(self, hash: &Hash) -> Result<bool, BackendError> {
+        if self.locate_or_forget(hash)?.is_some() {
             return Ok(false);
         }
-        self.forget_locked(hash, at, loss)?;
+        let need = self.index.need(hash)?;
+        if !need.is_wanted() {
+            return Ok(false);
+        }
+        let row = rows::of(b'M', hash);
+        if self.index.backend.get(&row)?.is_none() {
+            let lost = Missing {
+                bad: !self.index.is_reconciling(),
+                is_bulk: need.is_bulk(),
+                ..Missing::new(CHUNK_BYTES)
+            };
+            self.index.backend.write(vec![(row, Some(rows::missing(lost)))])?;
+            self.index.counts.health.lose(lost);
+            if lost.bad {
+                self.index.counts.health.found_bad(true);
+            }
+            self.held.wake_repair();
+        }
         Ok(true)
     }
 
-    /// Returns where a chunk is held. If its disk is out, marks it as missing now. Called under the index lock.
+    /// Removes a lost record from the index, unless the chunk has moved or gone meanwhile.
+    pub(super) fn forget(self, hash: &Hash, at: &Location, loss: Loss) -> Result<bool, ChunkError> {
+        if self.index.location_row(hash)? != Some(*at) {
+            return Ok(false);
+        }
+        self.forget_record(hash, at, loss)?;
+        Ok(true)
+    }
+
+    /// Returns where a chunk is held. If its disk is out, marks it as missing now.
     pub(super) fn locate_or_forget(&self, hash: &Hash) -> Result<Option<Location>, BackendError> {
-        match self.location_row(hash)? {
-            Some(at) if !self.is_reachable(&at) => self.forget_locked(hash, &at, Loss::Crash).map(|()| None),
+        match self.index.location_row(hash)? {
+            Some(at) if !self.index.is_reachable(&at) => {
+                self.forget_record(hash, &at, Loss::Crash).map(|()| None)
+            }
             held => Ok(held),
         }
     }
 
-    /// Removes the record to which the index points. Called under the index lock.
-    pub(super) fn forget_locked(&self, hash: &Hash, at: &Location, loss: Loss) -> Result<(), BackendError> {
+    /// Removes the record to which the index points.
+    pub(super) fn forget_record(&self, hash: &Hash, at: &Location, loss: Loss) -> Result<(), BackendError> {
         let mut batch: Batch = vec![(rows::of(b'L', hash), None), (rows::of(b'U', hash), None)];
         batch.extend(self.surplus_rows(hash, None)?);
-        let need = self.need(hash)?;
+        let need = self.index.need(hash)?;
         let (row, wanted) = (rows::of(b'M', hash), need.is_wanted());
-        if self.is_tagged(hash)? {
-            locked(&self.unreferenced).remove(at.span());
+        if self.index.backend.get(&rows::key(b'U', hash))?.is_some() {
+            locked(&self.index.unreferenced).remove(at.span());
         }
         if wanted {
             let lost = Missing { length: at.length, bad: loss == Loss::Disk, is_bulk: need.is_bulk() };
-            if let Some(value) = self.backend.get(&row)? {
+            if let Some(value) = self.index.backend.get(&row)? {
                 // The chunk was held but not durable yet.
-                self.counts.health.remove_missing(rows::read_missing(&value)?);
+                self.index.counts.health.remove_missing(rows::read_missing(&value)?);
             }
             batch.push((row, Some(rows::missing(lost))));
-            self.counts.health.lose(lost);
+            self.index.counts.health.lose(lost);
         }
-        self.backend.write(batch)?;
+        self.index.backend.write(batch)?;
         if loss == Loss::Disk {
-            self.counts.health.found_bad(wanted);
+            self.index.counts.health.found_bad(wanted);
         }
-        self.lose(at);
-        self.index.repair_due.store(true, Ordering::Relaxed);
+        self.index.lose(at);
+        self.held.wake_repair();
         Ok(())
     }
 
-    /// Returns the number of the last applied Collect, or 0 if there was none.
-    pub(crate) fn collect_number(&self) -> u64 {
-        self.counts.collect.load(Ordering::Relaxed)
+    /// Takes a chunk disk out if it holds nothing, and returns whether it did. A write that is under way goes to another one.
+    pub(crate) fn release_if_empty(self, slot: Slot) -> bool {
+        let empty =
+            self.index.disk_of(slot.extent(0)).ok().filter(|disk| locked(&disk.layout).extents.is_empty());
+        empty
+            .and_then(|disk| disk.detachable.as_ref().map(|files| files.detach(Detached::Released)))
+            .is_some()
     }
 }
 

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
 
+use super::index::IndexGuard;
 use super::lock::yield_lock;
 use super::references::Class;
 use super::rows::{self, ListProgress};
@@ -78,17 +79,57 @@ impl Chunks {
             tracing::error!(%list, %error, "a chunk that a record uses as a hash list is not one");
             Vec::new()
         });
-        while self.step(owner, list, &hashes)? {
+        while self.lock().advance_list(owner, list, &hashes)? {
             yield_lock();
         }
         Ok(true)
     }
 
+    fn is_being_dereferenced(&self, owner: Owner, list: &Hash) -> Result<bool, BackendError> {
+        let state = self.backend.get(&rows::list(owner, list))?;
+        Ok(matches!(
+            state.map(|value| rows::read_list_progress(&value)).transpose()?,
+            Some(ListProgress::Dereference(_))
+        ))
+    }
+
+    /// Removes all references of an owner whose list was lost after it had been expanded. Searches all references.
+    fn dereference_lost_list(&self, owner: Owner, list: &Hash) -> Result<bool, BackendError> {
+        let mut from = Bytes::from_static(b"R");
+        loop {
+            let guard = self.lock();
+            let page = self.backend.scan(&from, &rows::end(b'R'), STEP_HASHES)?;
+            let mut txn = Transaction::new(&*self.backend);
+            for (key, _) in &page {
+                if rows::owner_of(key)? == owner {
+                    guard.dereference_one(&mut txn, owner, &rows::hash_of(key)?)?;
+                }
+            }
+            if let Some((last, _)) = page.last() {
+                from = [last.as_ref(), &[0]].concat().into();
+            } else {
+                txn.remove(rows::list(owner, list));
+            }
+            self.backend.write(txn.into_batch())?;
+            if page.is_empty() {
+                return Ok(true);
+            }
+            drop(guard);
+            yield_lock();
+        }
+    }
+}
+
+impl IndexGuard<'_> {
     /// Processes one transaction's share of a list. Returns false at the end of the list.
-    fn step(&self, owner: Owner, list: &Hash, hashes: &[Hash]) -> Result<bool, BackendError> {
-        let _guard = self.lock();
+    pub(super) fn advance_list(
+        self,
+        owner: Owner,
+        list: &Hash,
+        hashes: &[Hash],
+    ) -> Result<bool, BackendError> {
         let key = rows::list(owner, list);
-        let mut txn = Transaction::new(&*self.backend);
+        let mut txn = Transaction::new(&*self.index.backend);
         let Some(state) = txn.get(&key)? else { return Ok(false) };
         let (ListProgress::Reference(done) | ListProgress::Dereference(done)) =
             rows::read_list_progress(&state)?;
@@ -120,45 +161,11 @@ impl Chunks {
                 self.dereference_one(&mut txn, owner, list)?;
             }
         }
-        self.backend.write(txn.into_batch())?;
+        self.index.backend.write(txn.into_batch())?;
         if adding && !more {
-            self.counts.unexpanded.fetch_sub(1, Ordering::Relaxed);
-            self.index.collect_due.store(true, Ordering::Relaxed);
+            self.index.counts.unexpanded.fetch_sub(1, Ordering::Relaxed);
+            self.held.wake_collect();
         }
         Ok(more)
-    }
-
-    fn is_being_dereferenced(&self, owner: Owner, list: &Hash) -> Result<bool, BackendError> {
-        let state = self.backend.get(&rows::list(owner, list))?;
-        Ok(matches!(
-            state.map(|value| rows::read_list_progress(&value)).transpose()?,
-            Some(ListProgress::Dereference(_))
-        ))
-    }
-
-    /// Removes all references of an owner whose list was lost after it had been expanded. Searches all references.
-    fn dereference_lost_list(&self, owner: Owner, list: &Hash) -> Result<bool, BackendError> {
-        let mut from = Bytes::from_static(b"R");
-        loop {
-            let guard = self.lock();
-            let page = self.backend.scan(&from, &rows::end(b'R'), STEP_HASHES)?;
-            let mut txn = Transaction::new(&*self.backend);
-            for (key, _) in &page {
-                if rows::owner_of(key)? == owner {
-                    self.dereference_one(&mut txn, owner, &rows::hash_of(key)?)?;
-                }
-            }
-            if let Some((last, _)) = page.last() {
-                from = [last.as_ref(), &[0]].concat().into();
-            } else {
-                txn.remove(rows::list(owner, list));
-            }
-            self.backend.write(txn.into_batch())?;
-            if page.is_empty() {
-                return Ok(true);
-            }
-            drop(guard);
-            yield_lock();
-        }
     }
 }

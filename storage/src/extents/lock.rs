@@ -1,6 +1,6 @@
 //! The lock that serializes all changes of references, tags and locations.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::cell::Cell;
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -15,34 +15,47 @@ const YIELD_PAUSE: Duration = Duration::from_millis(1);
 #[derive(Default)]
 pub(super) struct IndexLock {
     lock: Mutex<()>,
-    /// Whether the transaction being written contains work for the repair task.
-    pub(super) repair_due: AtomicBool,
-    /// Whether the transaction being written contains work for the collect task.
-    pub(super) collect_due: AtomicBool,
     pub(super) repair: Notify,
     pub(super) collect: Notify,
 }
 
 /// Holds the index lock. Dropped after the transaction is written, and only then wakes the background tasks, so that they find its rows.
-pub struct IndexGuard<'a> {
-    index: &'a IndexLock,
+pub(super) struct HeldLock<'a> {
+    lock: &'a IndexLock,
+    repair_due: Cell<bool>,
+    collect_due: Cell<bool>,
     _held: MutexGuard<'a, ()>,
 }
 
 impl IndexLock {
-    pub(super) fn take(&self) -> IndexGuard<'_> {
-        IndexGuard { index: self, _held: locked(&self.lock) }
+    pub(super) fn take(&self) -> HeldLock<'_> {
+        HeldLock {
+            lock: self,
+            repair_due: false.into(),
+            collect_due: false.into(),
+            _held: locked(&self.lock),
+        }
     }
 }
 
-impl Drop for IndexGuard<'_> {
+impl HeldLock<'_> {
+    pub(super) fn wake_repair(&self) {
+        self.repair_due.set(true);
+    }
+
+    pub(super) fn wake_collect(&self) {
+        self.collect_due.set(true);
+    }
+}
+
+impl Drop for HeldLock<'_> {
     fn drop(&mut self) {
         // Notify stores one permit, so a task that is not waiting yet is woken when it does.
-        if self.index.repair_due.swap(false, Ordering::Relaxed) {
-            self.index.repair.notify_one();
+        if self.repair_due.get() {
+            self.lock.repair.notify_one();
         }
-        if self.index.collect_due.swap(false, Ordering::Relaxed) {
-            self.index.collect.notify_one();
+        if self.collect_due.get() {
+            self.lock.collect.notify_one();
         }
     }
 }

@@ -83,17 +83,17 @@ use gossamer_records::size;
 use gossamer_world::{File, World};
 use tokio::sync::Notify;
 
-use super::kv::backend::{Backend, BackendError};
+use crate::kv::backend::{Backend, BackendError};
 pub(crate) use attach::ChunkDisk;
 pub use attach::DiskMark;
 pub(crate) use compact::Vacated;
 pub(crate) use disk::Slot;
 pub use health::Healing;
 pub use hold::BackupHold;
-pub use index::is_damage;
-pub use lock::IndexGuard;
+pub use index::{IndexGuard, is_damage};
 pub use pressure::Outlook;
 pub(crate) use pressure::Urgency;
+pub use references::LockedIndex;
 pub use search::absent_from;
 pub(crate) use share::PendingDrop;
 pub use share::{BulkRefusal, BulkSpace, Provision};
@@ -229,7 +229,7 @@ pub struct Chunks {
     filling: Mutex<Slot>,
     backend: Arc<dyn Backend>,
     config: Config,
-    index: lock::IndexLock,
+    lock: lock::IndexLock,
     reserve_use: reserve::ReserveUse,
     /// One for each pool.
     pressure: [Mutex<pressure::Pressure>; 2],
@@ -292,7 +292,7 @@ impl Chunks {
             filling: Mutex::default(),
             backend,
             config,
-            index: lock::IndexLock::default(),
+            lock: lock::IndexLock::default(),
             reserve_use: reserve::ReserveUse::default(),
             pressure: Default::default(),
             undo: Mutex::default(),
@@ -308,11 +308,9 @@ impl Chunks {
         Ok(Arc::new(chunks))
     }
 
-    /// Locks the index. The lock is held while a transaction that references or dereferences chunks is computed, and until it is written.
-    /// It is not reentrant: its holder may call only `put_small`, `reference`, `dereference`, `collected`, `has`, `sync` and the counters.
-    /// The other methods take the lock themselves; `get` does so when it finds a damaged record.
+    /// Locks the index. The lock is not reentrant.
     pub fn lock(&self) -> IndexGuard<'_> {
-        self.index.take()
+        IndexGuard { index: self, held: self.lock.take() }
     }
 
     /// Returns the number of chunks and hash lists that a record names but that are not held or not yet durable.
@@ -336,12 +334,12 @@ impl Chunks {
 
     /// Signals new work for repair.
     pub(crate) fn repair_due(&self) -> &Notify {
-        &self.index.repair
+        &self.lock.repair
     }
 
     /// Signals that something may be freed.
     pub(crate) fn collect_due(&self) -> &Notify {
-        &self.index.collect
+        &self.lock.collect
     }
 
     /// Opens the file of an extent. The error is `NotFound` if the extent was freed or compacted, or its disk is out.
@@ -363,10 +361,6 @@ impl Chunks {
     /// Returns where the index has a chunk, even if that disk is out.
     fn location_row(&self, hash: &Hash) -> Result<Option<record::Location>, BackendError> {
         self.backend.get(&rows::key(b'L', hash))?.map(|value| rows::read_location(&value)).transpose()
-    }
-
-    fn is_tagged(&self, hash: &Hash) -> Result<bool, BackendError> {
-        Ok(self.backend.get(&rows::key(b'U', hash))?.is_some())
     }
 
     /// Returns whether a record names this chunk.

@@ -10,6 +10,7 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
 
+use super::attach::ChunkDisk;
 use super::disk::{Disk, Slot};
 use super::index::{Loss, is_damage};
 use super::lock::yield_lock;
@@ -17,7 +18,7 @@ use super::record::{EXTENT_HEADER_BYTES, ExtentHeader, Location};
 use super::rows::{self, ListProgress};
 use super::scan::Scan;
 use super::survey::Survey;
-use super::{ChunkDisk, ChunkError, Chunks, locked};
+use super::{ChunkError, Chunks, locked};
 use crate::kv::backend::{BackendError, Batch};
 
 /// Number of rows in one batch or page.
@@ -146,7 +147,7 @@ impl Chunks {
                 let at = rows::read_location(&value)?;
                 let Some(survey) = surveys.iter().find(|survey| survey.disk.slot == Slot::of(at.extent))
                 else {
-                    self.forget(&hash, &at, Loss::Crash)?;
+                    self.lock().forget(&hash, &at, Loss::Crash)?;
                     dropped += 1;
                     continue;
                 };
@@ -173,7 +174,7 @@ impl Chunks {
                 }
                 dropped += 1;
                 crashed += u64::from(loss == Loss::Crash);
-                self.forget(&hash, &at, loss)?;
+                self.lock().forget(&hash, &at, loss)?;
             }
         }
         if crashed > 0 {
@@ -212,7 +213,7 @@ impl Chunks {
                 match survey.disk.void(&at) {
                     // If the record cannot be read, it cannot be mistaken for a chunk either.
                     Err(error) if !is_damage(&error) => return Err(error.into()),
-                    _ => self.forget(&hash, &at, loss)?,
+                    _ => self.lock().forget(&hash, &at, loss)?,
                 };
                 continue;
             }
@@ -240,17 +241,17 @@ impl Chunks {
         if survey.is_late && found.len() == PAGE_ROWS {
             yield_lock();
         }
-        let _guard = self.lock();
+        let guard = self.lock();
         survey.disk.check()?;
         let tag = self.backend.get(&rows::COLLECT_KEY)?.unwrap_or_else(|| rows::number(0));
         let mut batch = Batch::new();
         for (hash, at) in found {
-            let before = self.locate_or_forget(&hash)?;
+            let before = guard.locate_or_forget(&hash)?;
             match before {
                 Some(before) if Slot::of(before.extent) != survey.disk.slot => continue,
                 Some(before) => self.lose(&before),
                 None if survey.is_late => {
-                    batch.extend(self.rows_of(&hash, &at, &tag)?);
+                    batch.extend(guard.rows_of(&hash, &at, &tag)?);
                     continue;
                 }
                 None => {}

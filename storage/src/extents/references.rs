@@ -1,5 +1,7 @@
 //! Tracks which records name which chunks, and so what a Collect may free.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
@@ -7,10 +9,13 @@ use gossamer_records::chunk_list::content_chunks;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
 use gossamer_records::placement::is_bulk;
+use gossamer_records::v1::Placement;
 
+use super::append::AppendedRecord;
+use super::index::IndexGuard;
 use super::rows::{self, ListProgress, Missing};
 use super::share::Need;
-use super::{Chunks, Owner, locked};
+use super::{ChunkError, Chunks, Owner, Purpose, locked};
 use crate::kv::backend::BackendError;
 use crate::kv::transaction::Transaction;
 
@@ -23,77 +28,42 @@ pub(super) enum Class {
     Bulk,
 }
 
-impl Chunks {
-    /// Notes that a record names these chunks, and which of them are missing. Called under [`Chunks::lock`], in the catalogue's
-    /// transaction.
+/// What apply does to the index. It holds the lock until its transaction is written.
+///
+/// # Contract
+/// - The methods read and write only local rows, through the transaction: a dereference sees the references made earlier in it.
+/// - A list of hashes may name a chunk more than once.
+/// - A chunk that was put but is not named by any record stays at least until the second Collect after that.
+pub trait LockedIndex {
+    /// Stores all of these small chunks, whose hashes were checked, or none. May use the reserve. Must come first in a transaction.
+    fn put(&self, txn: &mut Transaction<'_>, chunks: &[(Hash, Bytes)]) -> Result<(), ChunkError>;
+    /// Notes that a record of `size` bytes names these chunks, and which of them are missing.
     ///
-    /// With `depth` 1, the chunks contain the hash list. It is expanded in the background ([`Chunks::expand`]), because a list
-    /// has up to 32,768 hashes, too many for one transaction. Until then the list counts as missing, and nothing is freed.
-    ///
-    /// `size` is the size of the record's content in bytes. It gives the length of missing chunks.
-    pub(crate) fn reference(
+    /// With `depth` 1, the chunks contain the hash list. It is expanded in the background, because a list has up to 32,768 hashes, too
+    /// many for one transaction. Until then the list counts as missing, and nothing is freed.
+    fn reference(
         &self,
         txn: &mut Transaction<'_>,
         owner: Owner,
         hashes: &[Hash],
         depth: u32,
         size: u64,
-    ) -> Result<(), BackendError> {
-        let named = if depth == 0 { size } else { content_chunks(size) * Hash::BYTES as u64 };
-        let class = if depth == 0 && is_bulk(size) { Class::Bulk } else { Class::Common };
-        for (at, hash) in hashes.iter().enumerate() {
-            let rest = named.saturating_sub((at * CHUNK_BYTES) as u64);
-            self.reference_one(txn, owner, hash, rest.min(CHUNK_BYTES as u64) as usize, class)?;
-            let list = rows::list(owner, hash);
-            if depth > 0 && txn.get(&list)?.is_none() {
-                txn.set(list, rows::list_progress(ListProgress::Reference(0)));
-                self.counts.unexpanded.fetch_add(1, Ordering::Relaxed);
-                self.index.repair_due.store(true, Ordering::Relaxed);
-            }
-        }
-        Ok(())
-    }
-
-    /// Notes that a record was removed or replaced. Called under [`Chunks::lock`], in the catalogue's transaction. References
-    /// from hash lists are removed in the background, as they were added.
-    pub(crate) fn dereference(
+    ) -> Result<(), BackendError>;
+    /// Notes that a record was removed or replaced. References from hash lists are removed in the background, as they were added.
+    fn dereference(
         &self,
         txn: &mut Transaction<'_>,
         owner: Owner,
         hashes: &[Hash],
         depth: u32,
-    ) -> Result<(), BackendError> {
-        for hash in hashes {
-            if depth == 0 || self.never_expanded(txn, owner, hash)? {
-                self.dereference_one(txn, owner, hash)?;
-            }
-        }
-        Ok(())
-    }
+    ) -> Result<(), BackendError>;
+    /// Notes that the Collect with this number is applied.
+    fn collected(&self, txn: &mut Transaction<'_>, number: u64);
+    /// Follows the placement that holds from now on, and cancels the pending drop.
+    fn place(&self, _placement: &Arc<Placement>) {}
+}
 
-    /// Notes that the Collect with this number is applied, in the same transaction.
-    pub fn collected(&self, txn: &mut Transaction<'_>, number: u64) {
-        let before = self.collect_number();
-        txn.set(rows::COLLECT_KEY, rows::number(number));
-        self.counts.collect.store(number, Ordering::Relaxed);
-        if number > before + 1 {
-            // A snapshot made the number jump, so tags assigned since then may be too low.
-            self.counts.floor.fetch_max(number - 1, Ordering::Relaxed);
-        }
-        let grace = self.counts.grace.load(Ordering::Relaxed);
-        self.counts.grace.store(grace.saturating_sub(1), Ordering::Relaxed);
-        self.index.collect_due.store(true, Ordering::Relaxed);
-    }
-
-    /// Notes that the log that existed at startup is applied. Before that, nothing is freed. From then on, every chunk without a reference
-    /// counts as tagged with the current number, because an upload that this node confirmed before the restart may not be in the log yet.
-    pub fn replayed(&self) {
-        let _guard = self.lock();
-        self.counts.floor.fetch_max(self.collect_number(), Ordering::Relaxed);
-        self.counts.replayed.store(true, Ordering::Relaxed);
-        self.index.collect_due.store(true, Ordering::Relaxed);
-    }
-
+impl Chunks {
     /// Returns up to `limit` of the records that name a chunk.
     pub(crate) fn owners(&self, hash: &Hash, limit: usize) -> Result<Vec<Owner>, BackendError> {
         let references = self.backend.scan(&rows::of(b'R', hash), &rows::beyond(b'R', Some(hash)), limit)?;
@@ -112,6 +82,96 @@ impl Chunks {
         }
         Ok(lacking)
     }
+}
+
+impl LockedIndex for IndexGuard<'_> {
+    fn put(&self, txn: &mut Transaction<'_>, chunks: &[(Hash, Bytes)]) -> Result<(), ChunkError> {
+        self.index.check()?;
+        let tag = rows::number(self.index.collect_number());
+        let mut batch = Vec::with_capacity(2 * chunks.len() + 1);
+        let (mut absent, mut seen) = (Vec::with_capacity(chunks.len()), BTreeSet::new());
+        for (hash, data) in chunks.iter().filter(|(hash, _)| seen.insert(*hash)) {
+            match self.locate_or_forget(hash)? {
+                None => absent.push((*hash, data)),
+                Some(_) => batch.extend(self.protected(hash, &tag)?),
+            }
+        }
+        if !absent.is_empty() {
+            let appended = self.index.append_all(&absent, Purpose::Apply)?;
+            self.note_indexed(&self.index.folder, &appended);
+            for ((hash, _), AppendedRecord(at)) in absent.iter().zip(&appended) {
+                batch.extend(self.rows_of(hash, at, &tag)?);
+            }
+            batch.push(self.index.folder.watermark_row());
+        }
+        batch.into_iter().for_each(|(key, value)| txn.write(key, value));
+        Ok(())
+    }
+
+    fn reference(
+        &self,
+        txn: &mut Transaction<'_>,
+        owner: Owner,
+        hashes: &[Hash],
+        depth: u32,
+        size: u64,
+    ) -> Result<(), BackendError> {
+        let named = if depth == 0 { size } else { content_chunks(size) * Hash::BYTES as u64 };
+        let class = if depth == 0 && is_bulk(size) { Class::Bulk } else { Class::Common };
+        for (at, hash) in hashes.iter().enumerate() {
+            let rest = named.saturating_sub((at * CHUNK_BYTES) as u64);
+            self.reference_one(txn, owner, hash, rest.min(CHUNK_BYTES as u64) as usize, class)?;
+            let list = rows::list(owner, hash);
+            if depth > 0 && txn.get(&list)?.is_none() {
+                txn.set(list, rows::list_progress(ListProgress::Reference(0)));
+                self.index.counts.unexpanded.fetch_add(1, Ordering::Relaxed);
+                self.held.wake_repair();
+            }
+        }
+        Ok(())
+    }
+
+    fn dereference(
+        &self,
+        txn: &mut Transaction<'_>,
+        owner: Owner,
+        hashes: &[Hash],
+        depth: u32,
+    ) -> Result<(), BackendError> {
+        for hash in hashes {
+            if depth == 0 || self.never_expanded(txn, owner, hash)? {
+                self.dereference_one(txn, owner, hash)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn collected(&self, txn: &mut Transaction<'_>, number: u64) {
+        let before = self.index.collect_number();
+        txn.set(rows::COLLECT_KEY, rows::number(number));
+        self.index.counts.collect.store(number, Ordering::Relaxed);
+        if number > before + 1 {
+            // A snapshot made the number jump, so tags assigned since then may be too low.
+            self.index.counts.floor.fetch_max(number - 1, Ordering::Relaxed);
+        }
+        let grace = self.index.counts.grace.load(Ordering::Relaxed);
+        self.index.counts.grace.store(grace.saturating_sub(1), Ordering::Relaxed);
+        self.held.wake_collect();
+    }
+
+    fn place(&self, placement: &Arc<Placement>) {
+        locked(&self.index.share).follow(placement.clone());
+    }
+}
+
+impl IndexGuard<'_> {
+    /// Notes that the log that existed at startup is applied. Before that, nothing is freed. From then on, every chunk without a reference
+    /// counts as tagged with the current number, because an upload that this node confirmed before the restart may not be in the log yet.
+    pub fn replayed(self) {
+        self.index.counts.floor.fetch_max(self.index.collect_number(), Ordering::Relaxed);
+        self.index.counts.replayed.store(true, Ordering::Relaxed);
+        self.held.wake_collect();
+    }
 
     /// Adds one reference. `length` is the maximum length of the chunk in bytes.
     pub(super) fn reference_one(
@@ -128,13 +188,13 @@ impl Chunks {
         if class == Class::Common || txn.get(&reference)?.is_none() {
             txn.set(reference, rows::bulk_length(bulk_length));
         }
-        let need = self.need_of(hash, bulk_length);
+        let need = self.index.need_of(hash, bulk_length);
         let (location_key, tag) = (rows::key(b'L', hash), rows::key(b'U', hash));
         if let Some(location) = txn.get(&location_key)? {
             let is_new = txn.sets(&location_key);
             if txn.sets(&tag) || !is_new && txn.get(&tag)?.is_some() {
                 let bytes = rows::read_location(&location)?.span();
-                locked(&self.unreferenced).remove(bytes);
+                locked(&self.index.unreferenced).remove(bytes);
                 if need == Need::Elsewhere {
                     self.set_surplus(txn, hash, Some(bytes))?;
                 }
@@ -153,8 +213,8 @@ impl Chunks {
         if need.is_wanted() && txn.get(&missing)?.is_none() {
             let chunk = Missing { is_bulk: need.is_bulk(), ..Missing::new(length) };
             txn.set(missing, rows::missing(chunk));
-            self.counts.health.lose(chunk);
-            self.index.repair_due.store(true, Ordering::Relaxed);
+            self.index.counts.health.lose(chunk);
+            self.held.wake_repair();
         } else if class == Class::Common {
             self.make_common(txn, hash)?;
         }
@@ -163,7 +223,7 @@ impl Chunks {
 
     /// Corrects the rows of a chunk whose earlier references may all have been bulk.
     fn make_common(&self, txn: &mut Transaction<'_>, hash: &Hash) -> Result<(), BackendError> {
-        if self.is_placed()
+        if self.index.is_placed()
             && (txn.get(&rows::key(b'S', hash))?.is_some() || txn.get(&rows::key(b'M', hash))?.is_some())
         {
             self.reconcile(txn, hash)?;
@@ -178,7 +238,7 @@ impl Chunks {
         hash: &Hash,
     ) -> Result<(), BackendError> {
         let reference = rows::reference(hash, owner);
-        let removed = if self.is_placed() { txn.get(&reference)? } else { None };
+        let removed = if self.index.is_placed() { txn.get(&reference)? } else { None };
         txn.remove(reference.clone());
         if self.try_defer(txn, hash)? {
             return Ok(());
@@ -203,24 +263,24 @@ impl Chunks {
         hash: &Hash,
         bulk_length: Option<u32>,
     ) -> Result<(), BackendError> {
-        if self.is_placed() {
+        if self.index.is_placed() {
             self.set_surplus(txn, hash, None)?;
         }
         if let Some(location) = txn.get(&rows::key(b'L', hash))? {
-            let (tag, number) = (rows::of(b'U', hash), self.collect_number());
+            let (tag, number) = (rows::of(b'U', hash), self.index.collect_number());
             // A file may name a chunk more than once.
             if txn.get(&tag)?.is_none() {
-                locked(&self.unreferenced).release(number, rows::read_location(&location)?.span());
+                locked(&self.index.unreferenced).release(number, rows::read_location(&location)?.span());
             }
             txn.set(tag, rows::number(number));
         } else if let Some(length) = bulk_length
-            && !self.is_assigned(hash)
+            && !self.index.is_assigned(hash)
         {
-            locked(&self.unreferenced).release_elsewhere(length.into());
+            locked(&self.index.unreferenced).release_elsewhere(length.into());
         }
         let missing = rows::of(b'M', hash);
         if let Some(value) = txn.get(&missing)? {
-            self.counts.health.remove_missing(rows::read_missing(&value)?);
+            self.index.counts.health.remove_missing(rows::read_missing(&value)?);
             txn.remove(missing);
         }
         Ok(())
@@ -237,7 +297,7 @@ impl Chunks {
         let list = rows::list(owner, hash);
         let state = txn.get(&list)?.map(|value| rows::read_list_progress(&value)).transpose()?;
         if let Some(ListProgress::Reference(_)) = state {
-            self.counts.unexpanded.fetch_sub(1, Ordering::Relaxed);
+            self.index.counts.unexpanded.fetch_sub(1, Ordering::Relaxed);
         }
         match state {
             Some(ListProgress::Reference(0)) => {
@@ -247,7 +307,7 @@ impl Chunks {
             Some(ListProgress::Dereference(_)) => {}
             Some(ListProgress::Reference(_)) | None => {
                 txn.set(list, rows::list_progress(ListProgress::Dereference(0)));
-                self.index.repair_due.store(true, Ordering::Relaxed);
+                self.held.wake_repair();
             }
         }
         Ok(false)

@@ -9,8 +9,7 @@ use gossamer_records::limits::INLINE_BYTES;
 
 use super::append::{AppendedRecord, ReservedRecord};
 use super::record::{self, Location, RECORD_HEADER_BYTES};
-use super::{ChunkError, Chunks, Purpose, locked, rows};
-use crate::kv::transaction::Transaction;
+use super::{ChunkError, Chunks, Purpose, locked};
 
 /// Records that are adjacent in one extent.
 #[derive(Default)]
@@ -40,36 +39,6 @@ impl Run<'_> {
 }
 
 impl Chunks {
-    /// Stores chunks whose hashes the caller has checked, all or none of them, like [`Chunks::put`] with [`Purpose::Apply`]. Called
-    /// under [`Chunks::lock`] at the beginning of the transaction that also writes their rows. Chunks that this transaction
-    /// references later need no tag.
-    pub(crate) fn put_small(
-        &self,
-        txn: &mut Transaction<'_>,
-        chunks: &[(Hash, Bytes)],
-    ) -> Result<(), ChunkError> {
-        self.check()?;
-        let tag = rows::number(self.collect_number());
-        let mut batch = Vec::with_capacity(2 * chunks.len() + 1);
-        let (mut absent, mut seen) = (Vec::with_capacity(chunks.len()), BTreeSet::new());
-        for (hash, data) in chunks.iter().filter(|(hash, _)| seen.insert(*hash)) {
-            match self.locate_or_forget(hash)? {
-                None => absent.push((*hash, data)),
-                Some(_) => batch.extend(self.protected(hash, &tag)?),
-            }
-        }
-        if !absent.is_empty() {
-            let appended = self.append_all(&absent, Purpose::Apply)?;
-            self.folder.indexed(&appended);
-            for ((hash, _), AppendedRecord(at)) in absent.iter().zip(&appended) {
-                batch.extend(self.rows_of(hash, at, &tag)?);
-            }
-            batch.push(self.folder.watermark_row());
-        }
-        batch.into_iter().for_each(|(key, value)| txn.write(key, value));
-        Ok(())
-    }
-
     /// Stores chunks that were fetched from other nodes and whose hashes the caller has checked, like [`Chunks::put`] does. All small
     /// chunks share one write and one batch of rows.
     pub fn put_fetched(&self, chunks: &[(Hash, Bytes)]) -> Result<(), ChunkError> {
@@ -85,22 +54,12 @@ impl Chunks {
         }
         self.sync_if_due()?;
         let appended = self.append_all(&absent, Purpose::Repair)?;
-        let _guard = self.lock();
-        self.folder.indexed(&appended);
-        let (tag, mut batch) = (rows::number(self.collect_number()), Vec::with_capacity(absent.len() + 1));
-        for ((hash, _), AppendedRecord(at)) in absent.iter().zip(&appended) {
-            // Otherwise another task stored the chunk first, and this record is dead space.
-            if self.locate_or_forget(hash)?.is_none() {
-                batch.extend(self.rows_of(hash, at, &tag)?);
-            }
-        }
-        batch.push(self.folder.watermark_row());
-        Ok(self.backend.write(batch)?)
+        Ok(self.lock().add_fetched(&absent, &appended)?)
     }
 
     /// Writes the records of all chunks. If the process is killed, a header may be in the file without its payload. The next start detects
     /// that, because it reads everything that was not synced.
-    fn append_all(
+    pub(super) fn append_all(
         &self,
         chunks: &[(Hash, &Bytes)],
         purpose: Purpose,

@@ -131,7 +131,7 @@ async fn searched_after_a_restart() {
 
     refill.chunks.put(hash(3), &content(3).into(), Purpose::Repair).unwrap();
     refill.chunks.sync().unwrap();
-    refill.chunks.settle(&[hash(3)]).unwrap();
+    refill.chunks.lock().settle(&[hash(3)]).unwrap();
     refill.log.close().await.unwrap();
     // A node does not start with a damaged log.
     fs::write(&segment, intact).unwrap();

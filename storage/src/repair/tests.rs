@@ -156,7 +156,7 @@ async fn what_is_on_its_way() {
     let chunks = fixture.open();
     let hashes: Vec<Hash> = (0..MISSING_CHUNKS).map(|number| Hash::of(&number.to_be_bytes())).collect();
     let (owner, size) = (Owner { version: 1, ordinal: 0 }, MISSING_CHUNKS * CHUNK_BYTES as u64);
-    fixture.transact(&chunks, |txn| chunks.reference(txn, owner, &hashes, 0, size).unwrap());
+    fixture.transact(&chunks, |index, txn| index.reference(txn, owner, &hashes, 0, size).unwrap());
     chunks.arriving().note();
     let (source, shutdown) = (Arc::new(EmptySource::default()), CancellationToken::new());
     let task = tokio::spawn(run(fixture.world.clone(), chunks, source.clone(), shutdown.clone()));
@@ -174,7 +174,7 @@ async fn a_full_disk_takes_hash_lists() {
     let fixture = Fixture::new();
     fixture.faults.free.store(9000, Ordering::Relaxed);
     let chunks = fixture.open();
-    chunks.replayed();
+    chunks.lock().replayed();
     let content = chunk(1, 700);
     let list = Hash::join(&[content.0]);
     fixture.reference(&chunks, 1, &[Hash::of(&list)], 1);

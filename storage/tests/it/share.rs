@@ -23,8 +23,8 @@ const NODE: u64 = 0;
 fn open(world: &World, rows: &Arc<Rows>) -> Copies {
     let chunks = Chunks::open(world, Path::new("/extents"), rows.clone(), Config::new(0, false)).unwrap();
     let catalogue = Arc::new(Catalogue::open(rows.clone(), chunks.clone()).unwrap());
-    chunks.assume(NODE, Provision::default()).unwrap();
-    chunks.replayed();
+    chunks.lock().assume(NODE, Provision::default()).unwrap();
+    chunks.lock().replayed();
     Copies { node: NODE, catalogue, chunks }
 }
 
@@ -101,7 +101,7 @@ fn missing_and_surplus_follow_references_and_placement() {
 
 fn check_and_drop(node: &Copies, files: &BTreeMap<String, (Hash, u64)>, seed: u64) {
     let (chunks, placement) = (&node.chunks, node.catalogue.placement());
-    while chunks.reconcile_some().unwrap() {}
+    while chunks.lock().reconcile_some().unwrap() {}
     let shards = placement.shards_of(NODE);
     let named: BTreeSet<Hash> = files.values().map(|(hash, _)| *hash).collect();
     let is_common =

@@ -12,7 +12,6 @@ use gossamer_records::v1::{self, command::Kind};
 
 use crate::catalogue::access::Access;
 use crate::catalogue::applied::AppliedState;
-use crate::catalogue::chunk_refs::ChunkRefs;
 use crate::catalogue::digest::Digest;
 use crate::catalogue::mounts::Sessions;
 use crate::catalogue::past::recent::Ended;
@@ -23,6 +22,7 @@ use crate::catalogue::rows::snapshot::Snapshot;
 use crate::catalogue::rows::state::{self, Mark};
 use crate::catalogue::rows::timeline::Timeline;
 use crate::changes::piece;
+use crate::extents::LockedIndex;
 use crate::kv::backend::{BackendError, Batch};
 use crate::kv::transaction::Transaction;
 use prost::Message;
@@ -90,7 +90,7 @@ struct BucketDraft {
 /// A transaction that updates digest and head along with its rows.
 pub(super) struct Draft<'a> {
     pub(super) txn: Transaction<'a>,
-    pub(super) chunks: &'a dyn ChunkRefs,
+    pub(super) chunks: &'a dyn LockedIndex,
     pub(super) head: Head,
     written_globals: Globals,
     /// Index of the entry being applied.
@@ -107,7 +107,7 @@ pub(super) struct Draft<'a> {
 }
 
 impl<'a> Draft<'a> {
-    pub(super) fn new(txn: Transaction<'a>, chunks: &'a dyn ChunkRefs, head: Head) -> Self {
+    pub(super) fn new(txn: Transaction<'a>, chunks: &'a dyn LockedIndex, head: Head) -> Self {
         let written_globals = head.globals.clone();
         let (index, remembered, changes) = (0, 0, BytesMut::new());
         let (ended, buckets) = (Vec::new(), BTreeMap::new());

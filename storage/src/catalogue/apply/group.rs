@@ -16,7 +16,7 @@ use super::{command, expire, raise};
 use crate::catalogue::applied::Applied;
 use crate::catalogue::{Catalogue, Entry, Payload};
 use crate::changes::piece::Piece;
-use crate::extents::ChunkError;
+use crate::extents::{ChunkError, LockedIndex};
 use crate::kv::backend::BackendError;
 use crate::kv::transaction::Transaction;
 
@@ -55,12 +55,12 @@ impl Catalogue {
         let _lock = self.write_lock();
         self.check_whole()?;
         // Held until the batch is written, because the index entry of a chunk must not change meanwhile.
-        let _index = self.chunks.lock();
+        let index = self.chunks.lock();
         let mut txn = Transaction::new(&*self.backend);
-        self.store(&mut txn, group, &chunks)?;
+        self.store(&*index, &mut txn, group, &chunks)?;
         let first = self.unapplied(group).next().map(|first| first.at.index);
         let head = self.head().as_ref().clone();
-        let mut draft = Draft::new(txn, &*self.chunks, head);
+        let mut draft = Draft::new(txn, &*index, head);
         let results: Result<Vec<_>, _> = group.iter().map(|entry| draft.entry(entry, &verified)).collect();
         let changes = std::mem::take(&mut draft.changes).freeze();
         let (ended, collect_number) = (std::mem::take(&mut draft.ended), draft.head.globals.collect_number);
@@ -107,11 +107,12 @@ impl Catalogue {
     /// Stores the bytes of inline files in the extents. If an operation is then refused, its chunks are collected later.
     fn store(
         &self,
+        index: &dyn LockedIndex,
         txn: &mut Transaction<'_>,
         group: &[Entry],
         chunks: &[(Hash, Bytes)],
     ) -> Result<(), BackendError> {
-        match self.chunks.put(txn, chunks) {
+        match index.put(txn, chunks) {
             Ok(()) => Ok(()),
             // A full disk must not make apply fail: the chunks are noted as missing, and come later from the log or other nodes.
             Err(ChunkError::NoSpace { .. }) => {

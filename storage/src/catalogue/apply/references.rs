@@ -13,8 +13,8 @@ use gossamer_world::known_bug::{self, KnownBug};
 use prost::Message;
 
 use super::draft::Draft;
-use crate::catalogue::chunk_refs::ChunkRefs;
 use crate::catalogue::rows::{file, shared};
+use crate::extents::LockedIndex;
 use crate::kv::backend::BackendError;
 use crate::kv::transaction::Transaction;
 
@@ -65,7 +65,7 @@ pub(super) fn add(
 
 /// References all chunks of a record.
 pub(in super::super) fn add_all(
-    chunks: &dyn ChunkRefs,
+    chunks: &dyn LockedIndex,
     txn: &mut Transaction<'_>,
     record: &v1::FileRecord,
 ) -> Result<(), BackendError> {
@@ -75,7 +75,7 @@ pub(in super::super) fn add_all(
 
 /// References each side chunk after the `known` ones like a small file.
 fn add_side_chunks(
-    chunks: &dyn ChunkRefs,
+    chunks: &dyn LockedIndex,
     txn: &mut Transaction<'_>,
     record: &v1::FileRecord,
     known: usize,

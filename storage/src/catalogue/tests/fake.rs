@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
 
 use crate::catalogue::Catalogue;
-use crate::catalogue::chunk_refs::{ChunkRefs, IndexGuard};
-use crate::extents::{ChunkError, Owner};
+use crate::catalogue::chunk_refs::ChunkRefs;
+use crate::extents::{ChunkError, LockedIndex, Owner};
 use crate::kv::backend::{Backend, BackendError, prefix_end};
 use crate::kv::transaction::Transaction;
 
@@ -41,26 +41,37 @@ fn key(hash: &Hash, owner: Owner) -> Bytes {
 }
 
 impl ChunkRefs for FakeChunks {
+    fn refuse(&self, _: u64) {
+        assert!(self.full.load(Ordering::Relaxed));
+    }
+
+    fn lock(&self) -> Box<dyn LockedIndex + '_> {
+        Box::new(LockedFake { chunks: self, _held: self.lock.lock().unwrap() })
+    }
+
+    fn reset_references(&self) -> Result<(), BackendError> {
+        let references = self.backend.scan(b"R", &prefix_end(b"R"), usize::MAX)?;
+        self.backend.write(references.into_iter().map(|row| (row.0, None)).collect())
+    }
+}
+
+struct LockedFake<'a> {
+    chunks: &'a FakeChunks,
+    _held: MutexGuard<'a, ()>,
+}
+
+impl LockedIndex for LockedFake<'_> {
     fn put(&self, _: &mut Transaction<'_>, chunks: &[(Hash, Bytes)]) -> Result<(), ChunkError> {
         assert!(chunks.iter().all(|(hash, data)| Hash::of(data) == *hash));
-        if self.full.load(Ordering::Relaxed) {
+        if self.chunks.full.load(Ordering::Relaxed) {
             return Err(ChunkError::NoSpace {
                 free: 0,
                 reserve: 1,
                 remedy: crate::extents::Remedy::DeleteFiles,
             });
         }
-        assert!(self.lock.try_lock().is_err(), "the index is locked");
-        self.held.lock().unwrap().extend(chunks.iter().map(|(hash, _)| *hash));
+        self.chunks.held.lock().unwrap().extend(chunks.iter().map(|(hash, _)| *hash));
         Ok(())
-    }
-
-    fn refuse(&self, _: u64) {
-        assert!(self.full.load(Ordering::Relaxed));
-    }
-
-    fn lock(&self) -> Box<dyn IndexGuard + '_> {
-        Box::new(self.lock.lock().unwrap())
     }
 
     fn reference(
@@ -71,7 +82,6 @@ impl ChunkRefs for FakeChunks {
         _: u32,
         _: u64,
     ) -> Result<(), BackendError> {
-        assert!(self.lock.try_lock().is_err(), "the index is locked");
         hashes.iter().for_each(|hash| txn.set(key(hash, owner), Bytes::new()));
         Ok(())
     }
@@ -93,10 +103,5 @@ impl ChunkRefs for FakeChunks {
 
     fn collected(&self, txn: &mut Transaction<'_>, number: u64) {
         txn.set(Bytes::from_static(b"C"), Bytes::copy_from_slice(&number.to_be_bytes()));
-    }
-
-    fn reset_references(&self) -> Result<(), BackendError> {
-        let references = self.backend.scan(b"R", &prefix_end(b"R"), usize::MAX)?;
-        self.backend.write(references.into_iter().map(|row| (row.0, None)).collect())
     }
 }

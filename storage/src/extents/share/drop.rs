@@ -4,14 +4,14 @@
 //! - A chunk is dropped only if it is still surplus under the same placement, and nothing has pinned it since the drop began.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::HAVE_HASHES;
 use gossamer_records::v1::Placement;
 use gossamer_world::known_bug::{self, KnownBug};
 
-use crate::extents::{ChunkError, Chunks, locked, rows};
+use crate::extents::index::IndexGuard;
+use crate::extents::{ChunkError, locked, rows};
 use crate::kv::transaction::Transaction;
 
 /// Surplus that a node intends to drop. The next such intention cancels it.
@@ -23,54 +23,52 @@ pub(crate) struct PendingDrop {
     pub(crate) hashes: Vec<Hash>,
 }
 
-impl Chunks {
+impl IndexGuard<'_> {
     /// Notes a pending drop for the next surplus chunks after `after`.
-    pub(crate) fn begin_drop(&self, after: Option<Hash>) -> Result<PendingDrop, ChunkError> {
-        let _guard = self.lock();
+    pub(crate) fn begin_drop(self, after: Option<Hash>) -> Result<PendingDrop, ChunkError> {
         let hashes: Vec<Hash> =
-            self.page(b'S', after.as_ref(), HAVE_HASHES)?.into_iter().map(|(hash, _)| hash).collect();
-        let mut share = locked(&self.share);
+            self.index.page(b'S', after.as_ref(), HAVE_HASHES)?.into_iter().map(|(hash, _)| hash).collect();
+        let mut share = locked(&self.index.share);
         share.pending = hashes.iter().copied().collect();
         share.drops += 1;
         Ok(PendingDrop { number: share.drops, placement: share.placement.clone(), hashes })
     }
 
-    /// Takes a chunk out of the pending drop, because somebody is about to count on this copy. Called under the index lock.
+    /// Takes a chunk out of the pending drop, because somebody is about to count on this copy.
     pub(in crate::extents) fn cancel_drop(&self, hash: &Hash) {
         if !known_bug::is_back(KnownBug::PinKeepsPendingDrop) {
-            locked(&self.share).pending.remove(hash);
+            locked(&self.index.share).pending.remove(hash);
         }
     }
 
     /// Drops those of the `permitted` chunks that are still pending, and returns them.
     pub(crate) fn finish_drop(
-        &self,
+        self,
         begun: &PendingDrop,
         mut permitted: Vec<Hash>,
     ) -> Result<Vec<Hash>, ChunkError> {
-        let _guard = self.lock();
-        let mut share = locked(&self.share);
+        let mut share = locked(&self.index.share);
         permitted.retain(|hash| share.drops == begun.number && share.pending.remove(hash));
         drop(share);
 
-        let (mut txn, mut dropped) = (Transaction::new(&*self.backend), Vec::new());
+        let (mut txn, mut dropped) = (Transaction::new(&*self.index.backend), Vec::new());
         for hash in permitted {
-            if self.is_elsewhere(&hash)?
-                && let Some(at) = self.locate(&hash)?
+            if self.index.is_elsewhere(&hash)?
+                && let Some(at) = self.index.locate(&hash)?
             {
                 txn.remove(rows::of(b'L', &hash));
                 dropped.push((hash, at));
             }
             self.reconcile(&mut txn, &hash)?;
         }
-        self.backend.write(txn.into_batch())?;
-        dropped.iter().for_each(|(_, at)| self.lose(at));
+        self.index.backend.write(txn.into_batch())?;
+        dropped.iter().for_each(|(_, at)| self.index.lose(at));
 
-        let mut share = locked(&self.share);
+        let mut share = locked(&self.index.share);
         share.dropped_bytes += dropped.iter().map(|(_, at)| at.span()).sum::<u64>();
-        if share.dropped_bytes >= self.config.extent_bytes {
+        if share.dropped_bytes >= self.index.config.extent_bytes {
             share.dropped_bytes = 0;
-            self.index.collect_due.store(true, Ordering::Relaxed);
+            self.held.wake_collect();
         }
         Ok(dropped.into_iter().map(|(hash, _)| hash).collect())
     }

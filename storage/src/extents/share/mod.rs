@@ -24,6 +24,7 @@ use gossamer_records::v1::Placement;
 pub(crate) use self::drop::PendingDrop;
 pub use self::room::{BulkRefusal, BulkSpace};
 pub(super) use self::wanted::Need;
+use super::index::IndexGuard;
 use super::{Chunks, locked};
 use crate::kv::backend::BackendError;
 
@@ -81,7 +82,7 @@ impl Default for Share {
 }
 
 impl Share {
-    fn follow(&mut self, placement: Arc<Placement>) {
+    pub(super) fn follow(&mut self, placement: Arc<Placement>) {
         self.pending.clear();
         if let Some(node) = self.node {
             let shards = placement.shards_of(node);
@@ -100,23 +101,6 @@ impl Share {
 }
 
 impl Chunks {
-    /// Tells the store which node it belongs to.
-    pub fn assume(&self, node: u64, provision: Provision) -> Result<(), BackendError> {
-        let _guard = self.lock();
-        let surplus_bytes = self.count_surplus()?;
-        let mut share = locked(&self.share);
-        (share.node, share.provision, share.surplus_bytes) = (Some(node), provision, surplus_bytes);
-        // The last run may have ended during a pass, so the placement counts as the first.
-        let placement = std::mem::take(&mut share.placement);
-        share.follow(placement);
-        Ok(())
-    }
-
-    /// Follows a new placement, and cancels the pending drop. Called under the index lock.
-    pub(crate) fn follow_placement(&self, placement: &Arc<Placement>) {
-        locked(&self.share).follow(placement.clone());
-    }
-
     /// Whether the shard of this chunk is assigned to this node.
     pub(crate) fn is_assigned(&self, hash: &Hash) -> bool {
         locked(&self.share).shards.covers(hash)
@@ -152,5 +136,18 @@ impl Chunks {
     /// Whether the cluster has ever had a placement. If not, every named chunk is wanted, and there is no surplus.
     pub(super) fn is_placed(&self) -> bool {
         locked(&self.share).placement.index > 0
+    }
+}
+
+impl IndexGuard<'_> {
+    /// Tells the store which node it belongs to.
+    pub fn assume(self, node: u64, provision: Provision) -> Result<(), BackendError> {
+        let surplus_bytes = self.index.count_surplus()?;
+        let mut share = locked(&self.index.share);
+        (share.node, share.provision, share.surplus_bytes) = (Some(node), provision, surplus_bytes);
+        // The last run may have ended during a pass, so the placement counts as the first.
+        let placement = std::mem::take(&mut share.placement);
+        share.follow(placement);
+        Ok(())
     }
 }

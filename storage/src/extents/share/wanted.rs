@@ -1,11 +1,10 @@
 //! Decides whether a chunk is wanted here, and corrects its `M` and `S` rows.
 
-use std::sync::atomic::Ordering;
-
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
 
 use super::Pass;
+use crate::extents::index::IndexGuard;
 use crate::extents::lock::yield_lock;
 use crate::extents::rows::{self, Missing};
 use crate::extents::{Chunks, Owner, locked};
@@ -74,63 +73,6 @@ impl Chunks {
         }
     }
 
-    /// Takes one step of the pass over all references. Returns whether there are more.
-    pub fn reconcile_some(&self) -> Result<bool, BackendError> {
-        let _guard = self.lock();
-        let Pass::After(after) = locked(&self.share).pass else { return Ok(false) };
-        let page = self.referenced(after, STEP_ROWS)?;
-        let mut txn = Transaction::new(&*self.backend);
-        page.iter().try_for_each(|hash| self.reconcile(&mut txn, hash))?;
-        self.backend.write(txn.into_batch())?;
-        locked(&self.share).pass = page.last().map_or(Pass::Done, |last| Pass::After(Some(*last)));
-        Ok(!page.is_empty())
-    }
-
-    /// Makes the `M` and `S` rows of a chunk agree with its references. Called under the index lock.
-    pub(in crate::extents) fn reconcile(
-        &self,
-        txn: &mut Transaction<'_>,
-        hash: &Hash,
-    ) -> Result<(), BackendError> {
-        let need = self.need_in(txn, hash)?;
-        let held = txn.get(&rows::key(b'L', hash))?.map(|value| rows::read_location(&value)).transpose()?;
-        self.set_surplus(txn, hash, held.filter(|_| need == Need::Elsewhere).map(|at| at.span()))?;
-
-        let row = rows::of(b'M', hash);
-        let before = txn.get(&row)?.map(|value| rows::read_missing(&value)).transpose()?;
-        let length = if let Need::Assigned(length) = need { length as usize } else { CHUNK_BYTES };
-        let absent = before.or_else(|| held.is_none().then(|| Missing::new(length)));
-        let now =
-            absent.filter(|_| need.is_wanted()).map(|chunk| Missing { is_bulk: need.is_bulk(), ..chunk });
-        if now != before {
-            // In this order, the count is never too low.
-            now.into_iter().for_each(|chunk| self.counts.health.lose(chunk));
-            if let Some(chunk) = before {
-                self.counts.health.remove_missing(Missing { bad: chunk.bad && now.is_none(), ..chunk });
-            }
-            txn.write(row, now.map(rows::missing));
-            self.index.repair_due.store(true, Ordering::Relaxed);
-        }
-        Ok(())
-    }
-
-    /// Notes that a chunk is surplus of so many bytes, or that it is none. Called under the index lock.
-    pub(in crate::extents) fn set_surplus(
-        &self,
-        txn: &mut Transaction<'_>,
-        hash: &Hash,
-        bytes: Option<u64>,
-    ) -> Result<(), BackendError> {
-        let before = txn.get(&rows::key(b'S', hash))?.map(|value| rows::read_number(&value)).transpose()?;
-        if before != bytes {
-            txn.write(rows::of(b'S', hash), bytes.map(rows::number));
-            let mut share = locked(&self.share);
-            share.surplus_bytes =
-                (share.surplus_bytes + bytes.unwrap_or(0)).saturating_sub(before.unwrap_or(0));
-        }
-        Ok(())
-    }
-
     pub(super) fn count_surplus(&self) -> Result<u64, BackendError> {
         let (mut after, mut bytes) = (None, 0);
         loop {
@@ -147,17 +89,75 @@ impl Chunks {
             if step > 0 {
                 yield_lock();
             }
-            let _guard = self.lock();
+            let guard = self.lock();
             let mut txn = Transaction::new(&*self.backend);
             for hash in part {
                 let row = rows::reference(hash, owner);
                 if txn.get(&row)?.is_some_and(|value| value.is_empty()) {
                     let length = self.locate(hash)?.map_or(CHUNK_BYTES as u32, |at| at.length);
                     txn.set(row, rows::bulk_length(Some(length)));
-                    self.reconcile(&mut txn, hash)?;
+                    guard.reconcile(&mut txn, hash)?;
                 }
             }
             self.backend.write(txn.into_batch())?;
+        }
+        Ok(())
+    }
+}
+
+impl IndexGuard<'_> {
+    /// Takes one step of the pass over all references. Returns whether there are more.
+    pub fn reconcile_some(self) -> Result<bool, BackendError> {
+        let Pass::After(after) = locked(&self.index.share).pass else { return Ok(false) };
+        let page = self.index.referenced(after, STEP_ROWS)?;
+        let mut txn = Transaction::new(&*self.index.backend);
+        page.iter().try_for_each(|hash| self.reconcile(&mut txn, hash))?;
+        self.index.backend.write(txn.into_batch())?;
+        locked(&self.index.share).pass = page.last().map_or(Pass::Done, |last| Pass::After(Some(*last)));
+        Ok(!page.is_empty())
+    }
+
+    /// Makes the `M` and `S` rows of a chunk agree with its references.
+    pub(in crate::extents) fn reconcile(
+        &self,
+        txn: &mut Transaction<'_>,
+        hash: &Hash,
+    ) -> Result<(), BackendError> {
+        let need = self.index.need_in(txn, hash)?;
+        let held = txn.get(&rows::key(b'L', hash))?.map(|value| rows::read_location(&value)).transpose()?;
+        self.set_surplus(txn, hash, held.filter(|_| need == Need::Elsewhere).map(|at| at.span()))?;
+
+        let row = rows::of(b'M', hash);
+        let before = txn.get(&row)?.map(|value| rows::read_missing(&value)).transpose()?;
+        let length = if let Need::Assigned(length) = need { length as usize } else { CHUNK_BYTES };
+        let absent = before.or_else(|| held.is_none().then(|| Missing::new(length)));
+        let now =
+            absent.filter(|_| need.is_wanted()).map(|chunk| Missing { is_bulk: need.is_bulk(), ..chunk });
+        if now != before {
+            // In this order, the count is never too low.
+            now.into_iter().for_each(|chunk| self.index.counts.health.lose(chunk));
+            if let Some(chunk) = before {
+                self.index.counts.health.remove_missing(Missing { bad: chunk.bad && now.is_none(), ..chunk });
+            }
+            txn.write(row, now.map(rows::missing));
+            self.held.wake_repair();
+        }
+        Ok(())
+    }
+
+    /// Notes that a chunk is surplus of so many bytes, or that it is none.
+    pub(in crate::extents) fn set_surplus(
+        &self,
+        txn: &mut Transaction<'_>,
+        hash: &Hash,
+        bytes: Option<u64>,
+    ) -> Result<(), BackendError> {
+        let before = txn.get(&rows::key(b'S', hash))?.map(|value| rows::read_number(&value)).transpose()?;
+        if before != bytes {
+            txn.write(rows::of(b'S', hash), bytes.map(rows::number));
+            let mut share = locked(&self.index.share);
+            share.surplus_bytes =
+                (share.surplus_bytes + bytes.unwrap_or(0)).saturating_sub(before.unwrap_or(0));
         }
         Ok(())
     }

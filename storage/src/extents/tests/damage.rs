@@ -140,7 +140,7 @@ fn a_damaged_header_costs_one_chunk() {
 fn compaction_needs_no_extent_header() {
     let fixture = Fixture::new();
     let chunks = fixture.open();
-    chunks.replayed();
+    chunks.lock().replayed();
     let hashes: Vec<Hash> = (0..30).map(|seed| put(&chunks, seed, 300)).collect();
     let kept: Vec<Hash> = hashes.iter().copied().step_by(5).collect();
     fixture.reference(&chunks, 1, &kept, 0);
@@ -159,7 +159,7 @@ fn compaction_ends_without_a_chunk() {
     for is_row_lost in [false, true] {
         let fixture = Fixture::new();
         let chunks = fixture.open();
-        chunks.replayed();
+        chunks.lock().replayed();
         let hashes: Vec<Hash> = (0..30).map(|seed| put(&chunks, seed, 300)).collect();
         fixture.reference(&chunks, 1, &hashes[..2], 0);
         let first = fixture.extents().remove(0);

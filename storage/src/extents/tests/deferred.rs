@@ -15,7 +15,7 @@ async fn tagged_in_the_background() {
     fixture.reference(&chunks, 1, &hashes, 0);
     fixture.dereference(&chunks, 1, &hashes, 0);
     fixture.reference(&chunks, 2, &hashes[..1], 0);
-    fixture.transact(&chunks, |txn| chunks.collected(txn, 9));
+    fixture.transact(&chunks, |index, txn| index.collected(txn, 9));
     drop(chunks);
     let chunks = fixture.open();
     let tags = || chunks.page(b'U', None, usize::MAX).unwrap();
@@ -35,7 +35,7 @@ async fn not_while_room_is_lacking() {
     let fixture = Fixture { backend: Arc::new(Memory::large()), ..Fixture::new() };
     fixture.faults.free.store(1 << 20, Ordering::Relaxed);
     let chunks = fixture.open();
-    chunks.replayed();
+    chunks.lock().replayed();
     let hashes = [1, 2, 3].map(|seed| put(&chunks, seed, 2000));
     fixture.reference(&chunks, 1, &hashes, 0);
     fixture.dereference(&chunks, 1, &hashes[..1], 0);

@@ -7,7 +7,7 @@ use super::*;
 fn lists_are_expanded_when_they_come_and_taken_back() {
     let fixture = Fixture::new();
     let chunks = fixture.open();
-    chunks.replayed();
+    chunks.lock().replayed();
     let content: Vec<Hash> = (0..3000).map(|seed| chunk(seed, 8).0).collect();
     for seed in 0..2500 {
         put(&chunks, seed, 8);

@@ -22,7 +22,7 @@ use gossamer_records::hash::Hash;
 use gossamer_world::files::{File, Files, Lock, Mode, Space};
 use gossamer_world::{Blocking, World, disk::Disk};
 
-use super::{Chunks, Config, Owner, Purpose};
+use super::{Chunks, Config, LockedIndex, Owner, Purpose};
 use crate::kv::backend::{Backend, prefix_end};
 use crate::kv::memory::Memory;
 use crate::kv::transaction::Transaction;
@@ -203,24 +203,30 @@ impl Fixture {
         assert!(found > 0, "nothing to damage");
     }
 
-    pub(crate) fn transact(&self, chunks: &Chunks, change: impl FnOnce(&mut Transaction<'_>)) {
-        let _guard = chunks.lock();
+    pub(crate) fn transact(
+        &self,
+        chunks: &Chunks,
+        change: impl FnOnce(&dyn LockedIndex, &mut Transaction<'_>),
+    ) {
+        let guard = chunks.lock();
         let mut txn = Transaction::new(&*self.backend);
-        change(&mut txn);
+        change(&guard, &mut txn);
         self.backend.write(txn.into_batch()).unwrap();
     }
 
     pub(crate) fn reference(&self, chunks: &Chunks, version: u64, hashes: &[Hash], depth: u32) {
         let size = hashes.len() as u64 * 1000;
-        self.transact(chunks, |txn| chunks.reference(txn, owner(version), hashes, depth, size).unwrap());
+        self.transact(chunks, |index, txn| {
+            index.reference(txn, owner(version), hashes, depth, size).unwrap()
+        });
     }
 
     pub(crate) fn dereference(&self, chunks: &Chunks, version: u64, hashes: &[Hash], depth: u32) {
-        self.transact(chunks, |txn| chunks.dereference(txn, owner(version), hashes, depth).unwrap());
+        self.transact(chunks, |index, txn| index.dereference(txn, owner(version), hashes, depth).unwrap());
     }
 
     pub(crate) fn collect(&self, chunks: &Arc<Chunks>, number: u64) {
-        self.transact(chunks, |txn| chunks.collected(txn, number));
+        self.transact(chunks, |index, txn| index.collected(txn, number));
         self.sweep(chunks);
     }
 

@@ -112,9 +112,9 @@ fn reopen(fixture: &Fixture, chunks: &mut Arc<Chunks>, model: &mut Model, lost: 
         for (version, hashes) in &model.files {
             fixture.reference(chunks, *version, hashes, 0);
         }
-        fixture.transact(chunks, |txn| chunks.collected(txn, model.collect));
+        fixture.transact(chunks, |index, txn| index.collected(txn, model.collect));
     }
-    chunks.replayed();
+    chunks.lock().replayed();
     model.tags.values_mut().for_each(|tag| *tag = model.collect);
 }
 
@@ -125,7 +125,7 @@ fn random_work_loses_nothing_and_frees_the_rest() {
         let backend = Arc::new(if seed < 12 { Memory::default() } else { Memory::large() });
         let fixture = Fixture { backend, ..Fixture::new() };
         let mut chunks = fixture.open();
-        chunks.replayed();
+        chunks.lock().replayed();
         let mut model = Model::default();
         let mut random = SmallRng::seed_from_u64(seed);
         for step in 0..300 {
@@ -196,7 +196,7 @@ fn small_ones_between_large_ones() {
         });
         for group in 0..50 {
             let small: Vec<_> = small(group).collect();
-            fixture.transact(&chunks, |txn| chunks.put_small(txn, &small).unwrap());
+            fixture.transact(&chunks, |index, txn| index.put(txn, &small).unwrap());
         }
         appending.join().unwrap()
     });

@@ -25,7 +25,7 @@ impl Full {
         disk.set_capacity(reserve_bytes + room);
         fixture.world.files = Arc::new(disk.clone());
         let chunks = fixture.open_with(Config { extent_bytes, reserve_bytes, after_crash: false });
-        chunks.replayed();
+        chunks.lock().replayed();
         let store = |number: u64| {
             let data = Bytes::from(number.to_le_bytes().repeat(chunk_bytes as usize / 8));
             let hash = Hash::of(&data);
@@ -54,7 +54,7 @@ impl Full {
 
     async fn collect_twice(&self) -> Result<(), ChunkError> {
         for number in 1..=2 {
-            self.fixture.transact(&self.chunks, |txn| self.chunks.collected(txn, number));
+            self.fixture.transact(&self.chunks, |index, txn| index.collected(txn, number));
         }
         sweep(&self.fixture.world, &self.chunks, Duration::ZERO).await
     }
@@ -186,7 +186,7 @@ async fn no_power_loss_costs_a_chunk() {
             full.check(&full.chunks);
             // The copies of the interrupted step do not keep the disk full.
             full.fixture.reference(&full.chunks, 1, &full.hashes, 0);
-            full.chunks.replayed();
+            full.chunks.lock().replayed();
             full.collect_twice().await.unwrap();
             assert!(full.chunks.room().unwrap() > deleted / 2, "extents of {extent}, sync {sync}");
             full.check(&full.chunks);

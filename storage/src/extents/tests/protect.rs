@@ -12,7 +12,7 @@ use super::*;
 fn a_confirmed_chunk_survives_exactly_one_collect() {
     let fixture = Fixture::new();
     let chunks = fixture.open();
-    chunks.replayed();
+    chunks.lock().replayed();
     // Something else is missing all the time.
     fixture.reference(&chunks, 2, &[Hash::of(b"elsewhere")], 0);
     (1..=5).for_each(|number| fixture.collect(&chunks, number));
@@ -49,7 +49,7 @@ fn collects_of_the_replayed_log_free_nothing() {
     let chunks = fixture.open();
     (1..=9).for_each(|number| fixture.collect(&chunks, number));
     assert!(chunks.has(&hash).unwrap());
-    chunks.replayed();
+    chunks.lock().replayed();
     fixture.sweep(&chunks);
     fixture.collect(&chunks, 10);
     assert!(chunks.has(&hash).unwrap());
@@ -63,7 +63,7 @@ fn collects_of_the_replayed_log_free_nothing() {
 fn a_replaced_catalogue_frees_nothing_early() {
     let fixture = Fixture::new();
     let chunks = fixture.open();
-    chunks.replayed();
+    chunks.lock().replayed();
     let [kept, gone, missing] = [1, 2, 3].map(|seed| chunk(seed, 100).0);
     put(&chunks, 1, 100);
     put(&chunks, 2, 100);
@@ -86,7 +86,7 @@ fn a_replaced_catalogue_frees_nothing_early() {
 async fn freed_in_the_background() {
     let fixture = Fixture::new();
     let chunks = fixture.open();
-    chunks.replayed();
+    chunks.lock().replayed();
     for seed in 0..30 {
         put(&chunks, seed, 300);
     }
@@ -94,7 +94,7 @@ async fn freed_in_the_background() {
     let task = crate::collect::run(fixture.world.clone(), Arc::clone(&chunks), shutdown.clone());
     let task = tokio::spawn(task);
     for (number, expected) in [(1, (30 * 352, 3)), (2, (0, 1))] {
-        fixture.transact(&chunks, |txn| chunks.collected(txn, number));
+        fixture.transact(&chunks, |index, txn| index.collected(txn, number));
         tokio::time::sleep(Duration::from_secs(1)).await;
         assert_eq!((chunks.stored_bytes(), fixture.extents().len()), expected);
     }
@@ -107,7 +107,7 @@ async fn freed_in_the_background() {
 fn held_for_a_backup() {
     let fixture = Fixture::new();
     let chunks = fixture.open();
-    chunks.replayed();
+    chunks.lock().replayed();
     let hash = put(&chunks, 1, 100);
     fixture.reference(&chunks, 1, &[hash], 0);
     let hold = chunks.hold();
