@@ -1,4 +1,4 @@
-//! Moves the live chunks out of extents with dead space. [`super::pressure`] decides how much of an extent has to be dead.
+//! Moves the live chunks out of extents with dead space. [`super::space`] decides how much of an extent has to be dead.
 //!
 //! If the disk has no room for all copies, an extent is emptied from its end, and cut shorter after each part.
 //!
@@ -16,7 +16,7 @@ use super::append::{AppendedRecord, Extent};
 use super::disk::Disk;
 use super::index::Copied;
 use super::lock::yield_lock;
-use super::pressure::Urgency;
+use super::space::pressure::Urgency;
 use super::walk::Records;
 use super::{ChunkError, Chunks, Purpose, locked};
 

@@ -13,11 +13,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use gossamer_world::detachable::{Detachable, Detached};
-use gossamer_world::{File, Files, Random, files::Mode};
+use gossamer_world::files::Mode;
+use gossamer_world::{File, Files, Random};
 
+use super::account::SpaceAccount;
 use super::append::Layout;
 use super::handles::Handles;
-use super::space::SpaceAccount;
 use super::sync::SyncTracker;
 use super::{ChunkError, locked, rows};
 use crate::fatal::Fatal;

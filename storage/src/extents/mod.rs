@@ -33,42 +33,31 @@
 //! # What it does not guarantee
 //! - `put` alone makes nothing durable. `get` checks only that the record belongs to the chunk, not its bytes.
 
+mod account;
 mod append;
 mod arriving;
-mod attach;
 mod compact;
-mod deferred;
 mod disk;
+mod disk_set;
 mod drain;
 mod free;
 mod handles;
-mod health;
-mod hold;
 mod index;
 mod inventory;
-mod lists;
 mod lock;
-mod pool;
-mod pressure;
 mod probe;
 mod record;
-mod recover;
-mod references;
 mod refused;
 mod reserve;
-mod reset;
 mod rows;
 mod scan;
 mod search;
-mod share;
-mod shortfall;
 mod small;
 mod space;
 mod survey;
 mod sync;
 #[cfg(test)]
 pub(crate) mod tests;
-mod unreferenced;
 mod walk;
 
 use std::io;
@@ -84,21 +73,21 @@ use gossamer_world::{File, World};
 use tokio::sync::Notify;
 
 use crate::kv::backend::{Backend, BackendError};
-pub(crate) use attach::ChunkDisk;
-pub use attach::DiskMark;
+pub use account::Remedy;
 pub(crate) use compact::Vacated;
 pub(crate) use disk::Slot;
-pub use health::Healing;
-pub use hold::BackupHold;
+pub(crate) use disk_set::ChunkDisk;
+pub use disk_set::DiskMark;
+pub use index::health::Healing;
+pub use index::hold::BackupHold;
+pub use index::references::LockedIndex;
+pub(crate) use index::share::PendingDrop;
+pub use index::share::{BulkRefusal, BulkSpace, Provision};
 pub use index::{IndexGuard, is_damage};
-pub use pressure::Outlook;
-pub(crate) use pressure::Urgency;
-pub use references::LockedIndex;
 pub use search::absent_from;
-pub(crate) use share::PendingDrop;
-pub use share::{BulkRefusal, BulkSpace, Provision};
-pub use shortfall::Shortfall;
-pub use space::Remedy;
+pub use space::pressure::Outlook;
+pub(crate) use space::pressure::Urgency;
+pub use space::shortfall::Shortfall;
 
 /// Why a chunk could not be stored, read or made durable.
 #[derive(Debug, thiserror::Error)]
@@ -224,7 +213,7 @@ pub struct Payload {
 /// The chunks of a node. Shared. All methods block except the `async` ones.
 pub struct Chunks {
     folder: Arc<disk::Disk>,
-    attached: Mutex<attach::Attached>,
+    attached: Mutex<disk_set::Attached>,
     /// The disk that took the last large chunk.
     filling: Mutex<Slot>,
     backend: Arc<dyn Backend>,
@@ -232,12 +221,12 @@ pub struct Chunks {
     lock: lock::IndexLock,
     reserve_use: reserve::ReserveUse,
     /// One for each pool.
-    pressure: [Mutex<pressure::Pressure>; 2],
-    undo: Mutex<shortfall::UndoAccount>,
-    unreferenced: Mutex<unreferenced::Unreferenced>,
-    deferred: deferred::Deferred,
+    pressure: [Mutex<space::pressure::Pressure>; 2],
+    undo: Mutex<space::shortfall::UndoAccount>,
+    unreferenced: Mutex<index::unreferenced::Unreferenced>,
+    deferred: index::deferred::Deferred,
     refused: refused::RefusedEntries,
-    share: Mutex<share::Share>,
+    share: Mutex<index::share::Share>,
     counts: Counts,
     needs_probe: AtomicBool,
     arriving: arriving::ArrivalTracker,
@@ -246,7 +235,7 @@ pub struct Chunks {
 /// Counters kept in memory. They change only under the index lock.
 #[derive(Default)]
 struct Counts {
-    health: health::Health,
+    health: index::health::Health,
     /// Number of X rows of lists that have to be expanded.
     unexpanded: AtomicU64,
     /// Number of the last applied Collect.
@@ -297,7 +286,7 @@ impl Chunks {
             pressure: Default::default(),
             undo: Mutex::default(),
             unreferenced: Mutex::default(),
-            deferred: deferred::Deferred::default(),
+            deferred: index::deferred::Deferred::default(),
             refused: refused::RefusedEntries::default(),
             share: Mutex::default(),
             counts: Counts::default(),

@@ -5,14 +5,15 @@ use std::io;
 use std::sync::Arc;
 
 use gossamer_records::limits::CHUNK_BYTES;
-use gossamer_world::{File, files::Mode};
+use gossamer_world::File;
+use gossamer_world::files::Mode;
 
 use super::append::Extent;
 use super::disk::{Disk, on_disk};
 use super::index::is_damage;
-use super::pool::Pool;
 use super::record::{self, DecodedHeader, EXTENT_HEADER_BYTES, ExtentHeader, FORMAT, Location};
 use super::scan::BLOCK_BYTES;
+use super::space::Pool;
 use super::{ChunkError, Chunks, locked};
 
 /// What is known of a disk before its records are read.

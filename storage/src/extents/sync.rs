@@ -8,7 +8,8 @@ use gossamer_world::File;
 use gossamer_world::known_bug::{self, KnownBug};
 
 use super::disk::Disk;
-use super::{ChunkError, Chunks, DiskMark, locked};
+use super::disk_set::DiskMark;
+use super::{ChunkError, Chunks, locked};
 
 /// Number of extents that may wait for a sync. Each is an open file, and all of them are read again after a crash. A large upload
 /// requests a sync only at its end.

@@ -4,7 +4,8 @@ use std::io;
 use std::sync::Arc;
 
 use gossamer_records::hash::Hash;
-use gossamer_world::{File, files::Mode};
+use gossamer_world::File;
+use gossamer_world::files::Mode;
 
 use super::index::is_damage;
 use super::record::{DecodedHeader, EXTENT_HEADER_BYTES, ExtentHeader, Location};

@@ -15,7 +15,7 @@ const UPLOAD_SILENCE: Duration = Duration::from_secs(7);
 
 /// The chunks that have a tag.
 #[derive(Default)]
-pub(super) struct Unreferenced {
+pub(in crate::extents) struct Unreferenced {
     bytes: u64,
     /// Bytes of the chunks that lost their last reference, by tag.
     released: BTreeMap<u64, u64>,
@@ -26,12 +26,12 @@ pub(super) struct Unreferenced {
 }
 
 impl Unreferenced {
-    pub(super) fn bytes(&self) -> u64 {
+    pub(in crate::extents) fn bytes(&self) -> u64 {
         self.bytes
     }
 
     /// Returns the bytes that no running upload seems to need.
-    pub(super) fn garbage(&self) -> u64 {
+    pub(in crate::extents) fn garbage(&self) -> u64 {
         if self.protected_at.is_some_and(|at| at.elapsed() < UPLOAD_SILENCE) {
             self.bytes.min(self.released.values().sum())
         } else {
@@ -39,24 +39,24 @@ impl Unreferenced {
         }
     }
 
-    pub(super) fn is_all_released(&self) -> bool {
+    pub(in crate::extents) fn is_all_released(&self) -> bool {
         self.bytes <= self.released.values().sum()
     }
 
-    pub(super) fn ever_released(&self) -> u64 {
+    pub(in crate::extents) fn ever_released(&self) -> u64 {
         self.ever_released
     }
 
-    pub(super) fn set(&mut self, bytes: u64) {
+    pub(in crate::extents) fn set(&mut self, bytes: u64) {
         self.bytes = bytes;
     }
 
-    pub(super) fn add(&mut self, bytes: u64) {
+    pub(in crate::extents) fn add(&mut self, bytes: u64) {
         self.bytes += bytes;
     }
 
     /// Notes that chunks were referenced, freed or lost.
-    pub(super) fn remove(&mut self, bytes: u64) {
+    pub(in crate::extents) fn remove(&mut self, bytes: u64) {
         self.bytes = self.bytes.saturating_sub(bytes);
         if self.bytes == 0 {
             self.released.clear();
@@ -64,24 +64,24 @@ impl Unreferenced {
     }
 
     /// Notes that a chunk lost its last reference.
-    pub(super) fn release(&mut self, tag: u64, bytes: u64) {
+    pub(in crate::extents) fn release(&mut self, tag: u64, bytes: u64) {
         self.add(bytes);
         self.ever_released += bytes;
         *self.released.entry(tag).or_default() += bytes;
     }
 
     /// Notes that a chunk that other nodes store lost its last reference.
-    pub(super) fn release_elsewhere(&mut self, bytes: u64) {
+    pub(in crate::extents) fn release_elsewhere(&mut self, bytes: u64) {
         self.ever_released += bytes;
     }
 
     /// Notes that an upload is under way.
-    pub(super) fn protect(&mut self) {
+    pub(in crate::extents) fn protect(&mut self) {
         self.protected_at = Some(Instant::now());
     }
 
     /// Notes that everything is freed that the Collect with this number allows.
-    pub(super) fn swept(&mut self, number: u64) {
+    pub(in crate::extents) fn swept(&mut self, number: u64) {
         self.released.retain(|tag, _| tag + 2 > number);
     }
 }

@@ -14,10 +14,10 @@ use std::time::Duration;
 use gossamer_records::limits::RESERVE_BYTES;
 use tokio::time::Instant;
 
-use super::append::Extent;
-use super::disk::Disk;
-use super::pool::Pool;
-use super::{ChunkError, Chunks, Remedy, locked};
+use super::Pool;
+use crate::extents::append::Extent;
+use crate::extents::disk::Disk;
+use crate::extents::{ChunkError, Chunks, Remedy, locked};
 use crate::trim_log::LogSurplus;
 
 /// How long a shortage is remembered: time for a person to choose files and delete them.
@@ -42,7 +42,7 @@ pub(crate) enum Urgency {
 
 impl Urgency {
     /// Returns whether enough of an extent is dead to compact it.
-    pub(super) fn takes(self, extent: &Extent) -> bool {
+    pub(in crate::extents) fn takes(self, extent: &Extent) -> bool {
         match self {
             Urgency::Relaxed => extent.live * 2 < extent.end,
             Urgency::Tight => extent.dead() * 32 >= extent.end,
@@ -65,7 +65,7 @@ pub struct Outlook {
 
 /// What is remembered between two judgements. Its lock is never held during a call to the disk.
 #[derive(Default)]
-pub(super) struct Pressure {
+pub(in crate::extents) struct Pressure {
     was_reviewed: bool,
     short_at: Option<Instant>,
     /// The size of the last refused write in bytes.
@@ -75,7 +75,7 @@ pub(super) struct Pressure {
     /// When an extent was last removed or cut, and by how many bytes.
     removed: Option<(Instant, u64)>,
     /// Bytes of the copies that compaction is making. The disk gets them back when the originals are removed.
-    pub(super) copied_bytes: u64,
+    pub(in crate::extents) copied_bytes: u64,
     log: Weak<LogSurplus>,
     outlook: Outlook,
 }
@@ -91,21 +91,21 @@ struct Reclaimable {
 }
 
 /// The space that returns without anybody's help, and what takes the rest.
-pub(super) struct Coming {
-    pub(super) bytes: u64,
-    pub(super) uploading: u64,
+pub(in crate::extents) struct Coming {
+    pub(in crate::extents) bytes: u64,
+    pub(in crate::extents) uploading: u64,
     /// Of files, old records and uploads.
-    pub(super) stored: u64,
+    pub(in crate::extents) stored: u64,
 }
 
 impl Pressure {
     /// Notes that an extent is about to lose these bytes.
-    pub(super) fn removing(&mut self, bytes: u64) {
+    pub(in crate::extents) fn removing(&mut self, bytes: u64) {
         self.removed = Some((Instant::now(), bytes));
     }
 
     /// Notes that compaction has got rid of these dead bytes.
-    pub(super) fn compacted(&mut self, bytes: u64) {
+    pub(in crate::extents) fn compacted(&mut self, bytes: u64) {
         self.backlog_bytes = self.backlog_bytes.saturating_sub(bytes);
     }
 }
@@ -122,7 +122,7 @@ impl Chunks {
         }
     }
 
-    pub(super) fn pressure(&self, pool: Pool) -> MutexGuard<'_, Pressure> {
+    pub(in crate::extents) fn pressure(&self, pool: Pool) -> MutexGuard<'_, Pressure> {
         locked(&self.pressure[pool as usize])
     }
 
@@ -132,7 +132,7 @@ impl Chunks {
     }
 
     /// Returns the error for a write of `bytes` that does not fit, and starts to make room for it.
-    pub(super) fn refusal(&self, pool: Pool, free: u64, bytes: u64) -> ChunkError {
+    pub(in crate::extents) fn refusal(&self, pool: Pool, free: u64, bytes: u64) -> ChunkError {
         self.suspend_deferring();
         // Bytes move from old records through hash lists to garbage, and are read in that order.
         let retained = self.retained();
@@ -166,7 +166,7 @@ impl Chunks {
     }
 
     /// Returns the space that is on its way back to a disk with `free` bytes.
-    pub(super) fn coming(&self, pool: Pool, free: u64) -> Coming {
+    pub(in crate::extents) fn coming(&self, pool: Pool, free: u64) -> Coming {
         let Reclaimable { dead, garbage, uploading, live } = self.reclaimable(pool);
         let stored = live.saturating_sub(garbage);
         let log = self.pressure(pool).log.upgrade();
@@ -176,7 +176,7 @@ impl Chunks {
     }
 
     /// Until log and hash lists are read, chunks without a reference may well belong to files.
-    pub(super) fn knows_references(&self) -> bool {
+    pub(in crate::extents) fn knows_references(&self) -> bool {
         self.counts.replayed.load(Ordering::Relaxed) && self.counts.unexpanded.load(Ordering::Relaxed) == 0
     }
 
@@ -186,7 +186,7 @@ impl Chunks {
     }
 
     /// Renews the [`Outlook`], and returns the disks that take chunks, the most urgent first.
-    pub(super) fn review_disks(&self) -> io::Result<Vec<(Arc<Disk>, Urgency)>> {
+    pub(in crate::extents) fn review_disks(&self) -> io::Result<Vec<(Arc<Disk>, Urgency)>> {
         let (mut pools, mut disks) = (vec![Pool::Folder, self.large_pool()], Vec::new());
         pools.dedup();
         for pool in pools {
@@ -237,7 +237,7 @@ impl Chunks {
 
     /// Returns how many bytes compaction may copy before it gives some back. It may use most of the reserve, because it frees more than it
     /// takes. The rest stays for log and catalogue.
-    pub(super) fn copy_budget(&self, free: u64) -> u64 {
+    pub(in crate::extents) fn copy_budget(&self, free: u64) -> u64 {
         free - (self.config.reserve_bytes / 8).min(free / 2)
     }
 

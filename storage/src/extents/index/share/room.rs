@@ -10,7 +10,7 @@ use gossamer_records::hash::Hash;
 use gossamer_records::placement::{Shards, for_uploads};
 use tokio::time::Instant;
 
-use super::Need;
+use super::wanted::Need;
 use crate::extents::{Chunks, locked};
 use crate::kv::backend::BackendError;
 

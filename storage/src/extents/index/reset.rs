@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
-use super::{Chunks, locked, rows};
+use crate::extents::{Chunks, locked, rows};
 use crate::kv::backend::{BackendError, Batch, after};
 
 /// Number of rows in one batch.

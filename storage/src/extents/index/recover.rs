@@ -10,22 +10,22 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
 
-use super::attach::ChunkDisk;
-use super::disk::{Disk, Slot};
-use super::index::{Loss, is_damage};
-use super::lock::yield_lock;
-use super::record::{EXTENT_HEADER_BYTES, ExtentHeader, Location};
-use super::rows::{self, ListProgress};
-use super::scan::Scan;
-use super::survey::Survey;
-use super::{ChunkError, Chunks, locked};
+use super::{Loss, is_damage};
+use crate::extents::disk::{Disk, Slot};
+use crate::extents::disk_set::ChunkDisk;
+use crate::extents::lock::yield_lock;
+use crate::extents::record::{EXTENT_HEADER_BYTES, ExtentHeader, Location};
+use crate::extents::rows::{self, ListProgress};
+use crate::extents::scan::Scan;
+use crate::extents::survey::Survey;
+use crate::extents::{ChunkError, Chunks, locked};
 use crate::kv::backend::{BackendError, Batch};
 
 /// Number of rows in one batch or page.
 const PAGE_ROWS: usize = 1024;
 
 impl Chunks {
-    pub(super) fn recover(&self, disks: &[ChunkDisk]) -> Result<(), ChunkError> {
+    pub(in crate::extents) fn recover(&self, disks: &[ChunkDisk]) -> Result<(), ChunkError> {
         self.folder.files.create_dir_durably(&self.folder.dir)?;
         let watermark = self.watermark(Slot::FOLDER)?;
         let (mut surveys, mut unknown) = (vec![self.survey(&self.folder, watermark)?], Vec::new());
@@ -63,7 +63,7 @@ impl Chunks {
     }
 
     /// Adds the chunks of a disk of which the index has no row.
-    pub(super) fn recover_new(&self, disk: &Arc<Disk>, stamp: u64) -> Result<(), ChunkError> {
+    pub(in crate::extents) fn recover_new(&self, disk: &Arc<Disk>, stamp: u64) -> Result<(), ChunkError> {
         let survey = Survey { is_late: true, ..self.survey(disk, None)? };
         // A chunk may be confirmed as soon as it has a row.
         survey.sync()?;

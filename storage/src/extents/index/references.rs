@@ -11,17 +11,17 @@ use gossamer_records::limits::CHUNK_BYTES;
 use gossamer_records::placement::is_bulk;
 use gossamer_records::v1::Placement;
 
-use super::append::AppendedRecord;
-use super::index::IndexGuard;
-use super::rows::{self, ListProgress, Missing};
+use super::IndexGuard;
 use super::share::Need;
-use super::{ChunkError, Chunks, Owner, Purpose, locked};
+use crate::extents::append::AppendedRecord;
+use crate::extents::rows::{self, ListProgress, Missing};
+use crate::extents::{ChunkError, Chunks, Owner, Purpose, locked};
 use crate::kv::backend::BackendError;
 use crate::kv::transaction::Transaction;
 
 /// Which nodes a reference asks to store its chunk.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Class {
+pub(in crate::extents) enum Class {
     /// All.
     Common,
     /// The assignees.
@@ -174,7 +174,7 @@ impl IndexGuard<'_> {
     }
 
     /// Adds one reference. `length` is the maximum length of the chunk in bytes.
-    pub(super) fn reference_one(
+    pub(in crate::extents) fn reference_one(
         &self,
         txn: &mut Transaction<'_>,
         owner: Owner,
@@ -231,7 +231,7 @@ impl IndexGuard<'_> {
         Ok(())
     }
 
-    pub(super) fn dereference_one(
+    pub(in crate::extents) fn dereference_one(
         &self,
         txn: &mut Transaction<'_>,
         owner: Owner,
@@ -257,7 +257,7 @@ impl IndexGuard<'_> {
     }
 
     /// Tags a chunk that no record names any more. `bulk_length` is what its last reference said.
-    pub(super) fn release_chunk(
+    pub(in crate::extents) fn release_chunk(
         &self,
         txn: &mut Transaction<'_>,
         hash: &Hash,

@@ -7,11 +7,11 @@ use bytes::Bytes;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
 
-use super::index::IndexGuard;
-use super::lock::yield_lock;
+use super::IndexGuard;
 use super::references::Class;
-use super::rows::{self, ListProgress};
-use super::{ChunkError, Chunks, Owner};
+use crate::extents::lock::yield_lock;
+use crate::extents::rows::{self, ListProgress};
+use crate::extents::{ChunkError, Chunks, Owner};
 use crate::kv::backend::BackendError;
 use crate::kv::transaction::Transaction;
 
@@ -122,7 +122,7 @@ impl Chunks {
 
 impl IndexGuard<'_> {
     /// Processes one transaction's share of a list. Returns false at the end of the list.
-    pub(super) fn advance_list(
+    pub(in crate::extents) fn advance_list(
         self,
         owner: Owner,
         list: &Hash,

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::rows::Missing;
-use super::{Chunks, locked};
+use crate::extents::rows::Missing;
+use crate::extents::{Chunks, locked};
 
 /// Counters kept in memory. Those of missing chunks change only under the index lock.
 #[derive(Default)]
-pub(super) struct Health {
+pub(in crate::extents) struct Health {
     /// Number of M rows.
     missing: AtomicU64,
     /// Number of those that are not bulk.
@@ -44,16 +44,16 @@ pub struct Healing {
 }
 
 impl Health {
-    pub(super) fn missing(&self) -> u64 {
+    pub(in crate::extents) fn missing(&self) -> u64 {
         self.missing.load(Ordering::Relaxed)
     }
 
-    pub(super) fn missing_common(&self) -> u64 {
+    pub(in crate::extents) fn missing_common(&self) -> u64 {
         self.missing_common.load(Ordering::Relaxed)
     }
 
     /// Notes that a chunk is missing.
-    pub(super) fn lose(&self, chunk: Missing) {
+    pub(in crate::extents) fn lose(&self, chunk: Missing) {
         self.missing_common.fetch_add(u64::from(!chunk.is_bulk), Ordering::Relaxed);
         self.missing_bytes.fetch_add(u64::from(chunk.length), Ordering::Relaxed);
         if self.missing.fetch_add(1, Ordering::Relaxed) == 0 {
@@ -62,7 +62,7 @@ impl Health {
     }
 
     /// Stops counting a chunk as missing: it is not needed any more, or it is held again.
-    pub(super) fn remove_missing(&self, chunk: Missing) {
+    pub(in crate::extents) fn remove_missing(&self, chunk: Missing) {
         self.missing_common.fetch_sub(u64::from(!chunk.is_bulk), Ordering::Relaxed);
         self.missing.fetch_sub(1, Ordering::Relaxed);
         self.missing_bytes.fetch_sub(u64::from(chunk.length), Ordering::Relaxed);
@@ -70,26 +70,26 @@ impl Health {
     }
 
     /// Notes that a missing chunk is held again and durable.
-    pub(super) fn regain(&self, chunk: Missing) {
+    pub(in crate::extents) fn regain(&self, chunk: Missing) {
         self.remove_missing(chunk);
         *locked(&self.moved) = Some(Instant::now());
     }
 
     /// Resets the counters before missing chunks are counted at startup.
-    pub(super) fn recount(&self) {
+    pub(in crate::extents) fn recount(&self) {
         self.missing_common.store(0, Ordering::Relaxed);
         self.missing.store(0, Ordering::Relaxed);
         self.missing_bytes.store(0, Ordering::Relaxed);
     }
 
     /// Notes that nothing is missing any more. Damaged chunks are either not needed or will be found missing again.
-    pub(super) fn reset(&self) {
+    pub(in crate::extents) fn reset(&self) {
         self.recount();
         self.healed.store(self.bad.load(Ordering::Relaxed), Ordering::Relaxed);
     }
 
     /// Notes that the bytes of a chunk are damaged. `wanted` says whether a record names it.
-    pub(super) fn found_bad(&self, wanted: bool) {
+    pub(in crate::extents) fn found_bad(&self, wanted: bool) {
         self.bad.fetch_add(1, Ordering::Relaxed);
         self.healed.fetch_add(u64::from(!wanted), Ordering::Relaxed);
     }

@@ -12,9 +12,9 @@ use gossamer_records::v1;
 use gossamer_world::files::Space;
 use tokio::time::Instant;
 
-use super::pool::{MIN_ROOM_BYTES, Pool};
-use super::{ChunkError, Chunks, locked};
+use super::{MIN_ROOM_BYTES, Pool};
 use crate::catalogue::Catalogue;
+use crate::extents::{ChunkError, Chunks, locked};
 
 /// How long a refused write counts as waiting. Clients ask again much sooner.
 const REFUSAL_MEMORY: Duration = Duration::from_secs(5);
@@ -32,7 +32,7 @@ pub struct Shortfall {
 
 /// What is remembered between two judgements. Its lock is never held during a call to the disk.
 #[derive(Default)]
-pub(super) struct UndoAccount {
+pub(in crate::extents) struct UndoAccount {
     catalogue: Weak<Catalogue>,
     measured: Option<Measurement>,
     /// When the largest write that waits for undo was refused, its size, and where it has to go.
@@ -103,7 +103,7 @@ impl Chunks {
         locked(&self.unreferenced).ever_released()
     }
 
-    pub(super) fn retained(&self) -> v1::Retained {
+    pub(in crate::extents) fn retained(&self) -> v1::Retained {
         let catalogue = locked(&self.undo).catalogue.upgrade();
         catalogue.map(|catalogue| catalogue.retained()).unwrap_or_default()
     }
@@ -118,7 +118,7 @@ impl Chunks {
     }
 
     /// Notes that a write of this size was told to wait for undo.
-    pub(super) fn wait_for_undo(&self, pool: Pool, bytes: u64) {
+    pub(in crate::extents) fn wait_for_undo(&self, pool: Pool, bytes: u64) {
         let mut undo = locked(&self.undo);
         if undo.waiting().is_none_or(|(waiting, _)| waiting <= bytes) {
             undo.waiting = Some((Instant::now(), (bytes, pool)));

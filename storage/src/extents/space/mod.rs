@@ -3,6 +3,9 @@
 //! Small chunks go to the data folder, so that apply never waits for a chunk disk. Large ones fill one extent at a time, on the disk with
 //! the most room.
 
+pub(super) mod pressure;
+pub(super) mod shortfall;
+
 use std::cmp::Reverse;
 use std::io;
 use std::sync::Arc;
@@ -18,11 +21,11 @@ use super::record::Location;
 use super::{ChunkError, Chunks, Purpose, locked};
 
 /// Less room than this is of no use for large chunks: one chunk and its header.
-pub(super) const MIN_ROOM_BYTES: u64 = CHUNK_BYTES as u64 + 4096;
+pub(in crate::extents) const MIN_ROOM_BYTES: u64 = CHUNK_BYTES as u64 + 4096;
 
 /// Disks whose space is judged together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Pool {
+pub(in crate::extents) enum Pool {
     /// The data folder. A machine without chunk disks has no other pool.
     Folder,
     /// All disks that take large chunks, which may include the data folder.
@@ -41,7 +44,7 @@ impl Chunks {
         self.measure(&self.folder)
     }
 
-    pub(super) fn limiting_space(&self) -> io::Result<(Pool, Space)> {
+    pub(in crate::extents) fn limiting_space(&self) -> io::Result<(Pool, Space)> {
         let folder = self.folder_space()?;
         if self.large_pool() == Pool::Folder || folder.free.saturating_sub(self.min_free()) < MIN_ROOM_BYTES {
             return Ok((Pool::Folder, folder));
@@ -50,7 +53,7 @@ impl Chunks {
     }
 
     /// Returns the space of a pool as if it were one disk with the reserve [`Chunks::min_free`].
-    pub(super) fn space_of(&self, pool: Pool) -> io::Result<Space> {
+    pub(in crate::extents) fn space_of(&self, pool: Pool) -> io::Result<Space> {
         if pool == Pool::Folder {
             return self.folder_space();
         }
@@ -72,7 +75,7 @@ impl Chunks {
     }
 
     /// Returns the pool to which large chunks go.
-    pub(super) fn large_pool(&self) -> Pool {
+    pub(in crate::extents) fn large_pool(&self) -> Pool {
         if self.folder.takes_large() && locked(&self.attached).is_empty() {
             Pool::Folder
         } else {
@@ -80,19 +83,19 @@ impl Chunks {
         }
     }
 
-    pub(super) fn members(&self, pool: Pool) -> Vec<Arc<Disk>> {
+    pub(in crate::extents) fn members(&self, pool: Pool) -> Vec<Arc<Disk>> {
         let mut disks = self.disks();
         disks.retain(|disk| self.pools_of(disk).any(|its| its == pool));
         disks
     }
 
-    pub(super) fn pools_of(&self, disk: &Disk) -> impl Iterator<Item = Pool> + use<> {
+    pub(in crate::extents) fn pools_of(&self, disk: &Disk) -> impl Iterator<Item = Pool> + use<> {
         let large = (disk.takes_large() && self.large_pool() == Pool::Large).then_some(Pool::Large);
         disk.is_folder().then_some(Pool::Folder).into_iter().chain(large)
     }
 
     /// Writes a record to a disk that takes it. The caller then writes its index row and calls [`Disk::indexed`].
-    pub(super) fn place(
+    pub(in crate::extents) fn place(
         &self,
         hash: &Hash,
         data: &Bytes,

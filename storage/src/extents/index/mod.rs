@@ -1,5 +1,15 @@
 //! Stores, reads and protects chunks, using both extents and index.
 
+pub(super) mod deferred;
+pub(super) mod health;
+pub(super) mod hold;
+pub(super) mod lists;
+pub(super) mod recover;
+pub(super) mod references;
+pub(super) mod reset;
+pub(super) mod share;
+pub(super) mod unreferenced;
+
 use std::io;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, MutexGuard};
@@ -10,19 +20,19 @@ use gossamer_records::limits::CHUNK_BYTES;
 use gossamer_world::detachable::Detached;
 use gossamer_world::files::is_bad_sector;
 
+use self::share::Need;
 use super::append::{AppendedRecord, Layout};
 use super::disk::{Disk, Slot};
 use super::lock::HeldLock;
 use super::record::{self, Location, RECORD_HEADER_BYTES};
 use super::rows::{self, Missing};
-use super::share::Need;
 use super::{ChunkError, Chunks, Payload, Purpose, locked};
 use crate::kv::backend::{BackendError, Batch, Row};
 use crate::kv::transaction::Transaction;
 
 /// Why a record is missing although the index points to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Loss {
+pub(in crate::extents) enum Loss {
     /// The disk lost or changed data that it had stored.
     Disk,
     /// The process or the machine died before the record was durable, or before the index had recorded that it was freed. Or its
@@ -31,18 +41,18 @@ pub(super) enum Loss {
 }
 
 /// A chunk that has been copied.
-pub(super) struct Copied {
-    pub(super) hash: Hash,
-    pub(super) from: Location,
-    pub(super) to: Location,
+pub(in crate::extents) struct Copied {
+    pub(in crate::extents) hash: Hash,
+    pub(in crate::extents) from: Location,
+    pub(in crate::extents) to: Location,
     /// The disk of the copy.
-    pub(super) disk: Arc<Disk>,
+    pub(in crate::extents) disk: Arc<Disk>,
 }
 
 /// The locked index. Rules that hold only under the lock are its methods. One that takes it by value writes its rows, and releases the lock.
 pub struct IndexGuard<'a> {
-    pub(super) index: &'a Chunks,
-    pub(super) held: HeldLock<'a>,
+    pub(in crate::extents) index: &'a Chunks,
+    pub(in crate::extents) held: HeldLock<'a>,
 }
 
 impl Chunks {
@@ -193,7 +203,7 @@ impl Chunks {
     }
 
     /// Returns the payload, or `None` if there is another record or none at this location.
-    pub(super) fn read_record(&self, hash: &Hash, at: &Location) -> io::Result<Option<Bytes>> {
+    pub(in crate::extents) fn read_record(&self, hash: &Hash, at: &Location) -> io::Result<Option<Bytes>> {
         let file = self.file(at.extent)?;
         let record = Bytes::from(file.read_new(RECORD_HEADER_BYTES + at.length as usize, at.offset)?);
         Ok(record::is_record_of(&record, hash, at.length).then(|| record.slice(RECORD_HEADER_BYTES..)))
@@ -207,16 +217,16 @@ impl Chunks {
 
 impl IndexGuard<'_> {
     /// Locks the layout of a disk. Its sealed extents are then reliable, because no writer is between a record and its row.
-    pub(super) fn lock_layout<'a>(&'a self, disk: &'a Disk) -> MutexGuard<'a, Layout> {
+    pub(in crate::extents) fn lock_layout<'a>(&'a self, disk: &'a Disk) -> MutexGuard<'a, Layout> {
         locked(&disk.layout)
     }
 
     /// Notes that these records get their rows before the lock is released, or need none.
-    pub(super) fn note_indexed(&self, disk: &Disk, appended: &[AppendedRecord]) {
+    pub(in crate::extents) fn note_indexed(&self, disk: &Disk, appended: &[AppendedRecord]) {
         disk.indexed(&self.held, appended);
     }
 
-    pub(super) fn add_chunk(
+    pub(in crate::extents) fn add_chunk(
         self,
         disk: &Disk,
         hash: Hash,
@@ -235,7 +245,7 @@ impl IndexGuard<'_> {
         Ok(self.index.backend.write(batch)?)
     }
 
-    pub(super) fn add_fetched(
+    pub(in crate::extents) fn add_fetched(
         self,
         absent: &[(Hash, &Bytes)],
         appended: &[AppendedRecord],
@@ -253,7 +263,7 @@ impl IndexGuard<'_> {
         self.index.backend.write(batch)
     }
 
-    pub(super) fn pin(self, hashes: &[Hash]) -> Result<Vec<Hash>, ChunkError> {
+    pub(in crate::extents) fn pin(self, hashes: &[Hash]) -> Result<Vec<Hash>, ChunkError> {
         let now = rows::number(self.index.collect_number());
         let mut absent = Vec::new();
         let mut batch = Batch::new();
@@ -271,7 +281,11 @@ impl IndexGuard<'_> {
     }
 
     /// Returns the row that protects a held chunk until the second Collect after `now`, if it needs one.
-    pub(super) fn protected(&self, hash: &Hash, now: &Bytes) -> Result<Option<Row>, BackendError> {
+    pub(in crate::extents) fn protected(
+        &self,
+        hash: &Hash,
+        now: &Bytes,
+    ) -> Result<Option<Row>, BackendError> {
         self.cancel_drop(hash);
         let row = rows::of(b'U', hash);
         let Some(tag) = self.index.backend.get(&row)? else { return Ok(None) };
@@ -280,7 +294,12 @@ impl IndexGuard<'_> {
     }
 
     /// Returns the rows of a newly stored chunk, to be written together with the watermark.
-    pub(super) fn rows_of(&self, hash: &Hash, at: &Location, now: &Bytes) -> Result<Batch, BackendError> {
+    pub(in crate::extents) fn rows_of(
+        &self,
+        hash: &Hash,
+        at: &Location,
+        now: &Bytes,
+    ) -> Result<Batch, BackendError> {
         self.index.gain(at);
         self.cancel_drop(hash);
         let mut rows = Batch::with_capacity(3);
@@ -308,7 +327,7 @@ impl IndexGuard<'_> {
     }
 
     /// Points the rows to the copies, unless their chunks have moved or gone meanwhile.
-    pub(super) fn move_rows(self, copies: &[Copied]) -> Result<(), ChunkError> {
+    pub(in crate::extents) fn move_rows(self, copies: &[Copied]) -> Result<(), ChunkError> {
         copies.iter().try_for_each(|copy| copy.disk.check())?;
         let mut batch = Batch::new();
         for Copied { hash, from, to, .. } in copies {
@@ -343,7 +362,7 @@ impl IndexGuard<'_> {
         Ok(())
     }
 
-    pub(super) fn confirm_missing(self, hash: &Hash) -> Result<bool, BackendError> {
+    pub(in crate::extents) fn confirm_missing(self, hash: &Hash) -> Result<bool, BackendError> {
         if self.locate_or_forget(hash)?.is_some() {
             return Ok(false);
         }
@@ -369,7 +388,12 @@ impl IndexGuard<'_> {
     }
 
     /// Removes a lost record from the index, unless the chunk has moved or gone meanwhile.
-    pub(super) fn forget(self, hash: &Hash, at: &Location, loss: Loss) -> Result<bool, ChunkError> {
+    pub(in crate::extents) fn forget(
+        self,
+        hash: &Hash,
+        at: &Location,
+        loss: Loss,
+    ) -> Result<bool, ChunkError> {
         if self.index.location_row(hash)? != Some(*at) {
             return Ok(false);
         }
@@ -378,7 +402,7 @@ impl IndexGuard<'_> {
     }
 
     /// Returns where a chunk is held. If its disk is out, marks it as missing now.
-    pub(super) fn locate_or_forget(&self, hash: &Hash) -> Result<Option<Location>, BackendError> {
+    pub(in crate::extents) fn locate_or_forget(&self, hash: &Hash) -> Result<Option<Location>, BackendError> {
         match self.index.location_row(hash)? {
             Some(at) if !self.index.is_reachable(&at) => {
                 self.forget_record(hash, &at, Loss::Crash).map(|()| None)
@@ -388,7 +412,12 @@ impl IndexGuard<'_> {
     }
 
     /// Removes the record to which the index points.
-    pub(super) fn forget_record(&self, hash: &Hash, at: &Location, loss: Loss) -> Result<(), BackendError> {
+    pub(in crate::extents) fn forget_record(
+        &self,
+        hash: &Hash,
+        at: &Location,
+        loss: Loss,
+    ) -> Result<(), BackendError> {
         let mut batch: Batch = vec![(rows::of(b'L', hash), None), (rows::of(b'U', hash), None)];
         batch.extend(self.surplus_rows(hash, None)?);
         let need = self.index.need(hash)?;

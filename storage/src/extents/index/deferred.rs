@@ -15,8 +15,8 @@ use gossamer_records::limits::CATALOGUE_CACHE_BYTES;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use super::index::IndexGuard;
-use super::{Chunks, locked, rows};
+use super::IndexGuard;
+use crate::extents::{Chunks, locked, rows};
 use crate::kv::backend::BackendError;
 use crate::kv::transaction::Transaction;
 
@@ -27,7 +27,7 @@ const EXACT_TIME: Duration = Duration::from_secs(60);
 
 /// The chunks that have a D row.
 #[derive(Default)]
-pub(super) struct Deferred {
+pub(in crate::extents) struct Deferred {
     /// Changes only under the index lock.
     count: AtomicU64,
     due: Notify,
@@ -35,12 +35,12 @@ pub(super) struct Deferred {
 }
 
 impl Deferred {
-    pub(super) fn add(&self, chunks: usize) {
+    pub(in crate::extents) fn add(&self, chunks: usize) {
         self.count.fetch_add(chunks as u64, Ordering::Relaxed);
         self.due.notify_one();
     }
 
-    pub(super) fn clear(&self) {
+    pub(in crate::extents) fn clear(&self) {
         self.count.store(0, Ordering::Relaxed);
     }
 }
@@ -90,7 +90,11 @@ impl Chunks {
 
 impl IndexGuard<'_> {
     /// Notes a chunk that has lost a reference, unless it is better looked at now. Returns whether it was noted.
-    pub(super) fn try_defer(&self, txn: &mut Transaction<'_>, hash: &Hash) -> Result<bool, BackendError> {
+    pub(in crate::extents) fn try_defer(
+        &self,
+        txn: &mut Transaction<'_>,
+        hash: &Hash,
+    ) -> Result<bool, BackendError> {
         let is_deferred = self.index.backend.row_bytes() >= Some(LARGE_CATALOGUE_BYTES)
             && locked(&self.index.deferred.suspended_at).is_none_or(|at| at.elapsed() >= EXACT_TIME)
             // With a placement, the other references decide whether this node wants the chunk.

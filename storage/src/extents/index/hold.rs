@@ -7,7 +7,7 @@
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 
-use super::Chunks;
+use crate::extents::Chunks;
 
 /// Lasts until it is dropped.
 pub struct BackupHold(Weak<Chunks>);
@@ -20,7 +20,7 @@ impl Chunks {
         BackupHold(Arc::downgrade(self))
     }
 
-    pub(super) fn is_held(&self) -> bool {
+    pub(in crate::extents) fn is_held(&self) -> bool {
         self.counts.backup_holds.load(Ordering::Relaxed) > 0 && !self.outlook().needs_collect
     }
 }

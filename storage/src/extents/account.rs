@@ -10,7 +10,7 @@ use gossamer_world::files::{self, Space};
 use tokio::time::Instant;
 
 use super::disk::Disk;
-use super::pool::Pool;
+use super::space::Pool;
 use super::{ChunkError, Chunks, Purpose, locked};
 
 /// How long the free space that the file system reported is cached. Bytes that this process writes meanwhile are subtracted.

@@ -23,9 +23,9 @@ use gossamer_records::v1::Placement;
 
 pub(crate) use self::drop::PendingDrop;
 pub use self::room::{BulkRefusal, BulkSpace};
-pub(super) use self::wanted::Need;
-use super::index::IndexGuard;
-use super::{Chunks, locked};
+pub(in crate::extents) use self::wanted::Need;
+use super::IndexGuard;
+use crate::extents::{Chunks, locked};
 use crate::kv::backend::BackendError;
 
 /// What the owner of a machine has decided about its bulk chunks.
@@ -40,7 +40,7 @@ pub struct Provision {
 }
 
 /// Its lock is taken last, and never held during a call to the disk. What concerns rows changes only under the index lock.
-pub(super) struct Share {
+pub(in crate::extents) struct Share {
     /// Until it is known, everything is wanted.
     node: Option<u64>,
     provision: Provision,
@@ -82,7 +82,7 @@ impl Default for Share {
 }
 
 impl Share {
-    pub(super) fn follow(&mut self, placement: Arc<Placement>) {
+    pub(in crate::extents) fn follow(&mut self, placement: Arc<Placement>) {
         self.pending.clear();
         if let Some(node) = self.node {
             let shards = placement.shards_of(node);
@@ -94,7 +94,7 @@ impl Share {
     }
 
     /// Notes that all references, and with them all rows of surplus, were removed.
-    pub(super) fn reset(&mut self) {
+    pub(in crate::extents) fn reset(&mut self) {
         self.pending.clear();
         self.surplus_bytes = 0;
     }
@@ -134,7 +134,7 @@ impl Chunks {
     }
 
     /// Whether the cluster has ever had a placement. If not, every named chunk is wanted, and there is no surplus.
-    pub(super) fn is_placed(&self) -> bool {
+    pub(in crate::extents) fn is_placed(&self) -> bool {
         locked(&self.share).placement.index > 0
     }
 }
