@@ -154,8 +154,8 @@ impl DiskMonitor {
                 .send_modify(|status| (status.space, status.reserve_bytes) = (space, self.chunks.min_free()));
             self.chunks.measure_bulk_space()?;
             let has_room = self.status.borrow().has_room();
-            let is_due = probe == Probe::Always || space.lacks_inodes || self.chunks.needs_probe();
-            if has_room && is_due { self.chunks.probe() } else { Ok(()) }
+            let is_due = probe == Probe::Always || space.lacks_inodes || self.chunks.disks.needs_probe();
+            if has_room && is_due { self.chunks.disks.probe() } else { Ok(()) }
         });
         self.status.send_modify(|status| {
             status.cause = match checked.as_ref().map_err(io::Error::kind) {

@@ -263,7 +263,7 @@ impl Sources {
             voters: view.voters,
             replicas: view.replicas,
             missing_chunks: node.chunks.missing_count(),
-            stored_bytes: node.chunks.stored_bytes(),
+            stored_bytes: node.chunks.disks.stored_bytes(),
             chunk_disks: self.disks.reports(),
             freeing_bytes: outlook.freeing_bytes,
             needs_collect: outlook.needs_collect || node.chunks.bulk_space().needs_collect,

@@ -9,7 +9,7 @@ use gossamer_world::World;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::extents::{ChunkError, Chunks, Urgency, Vacated};
+use super::extents::{ChunkError, Chunks, Urgency, Vacated, take_inventory};
 
 /// Number of chunks examined in one step, during which the index is locked.
 const STEP_CHUNKS: usize = 1024;
@@ -128,9 +128,9 @@ async fn compact(world: &World, chunks: &Arc<Chunks>, pause: Duration) -> Result
 
 /// Writes inventories for a while. After an upgrade all are lacking, and the disk has other work, too.
 async fn take_inventories(world: &World, chunks: &Arc<Chunks>) -> Result<(), ChunkError> {
-    step(world, chunks, Chunks::sync_small_chunks).await?;
+    step(world, chunks, |chunks| chunks.disks.sync_small_chunks()).await?;
     let deadline = Instant::now() + REVIEW_INTERVAL / 2;
-    while step(world, chunks, Chunks::take_inventory).await? && Instant::now() < deadline {}
+    while step(world, chunks, |chunks| take_inventory(&chunks.disks)).await? && Instant::now() < deadline {}
     Ok(())
 }
 

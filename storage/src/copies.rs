@@ -144,10 +144,10 @@ impl Copies {
             return Err(Declined::Behind);
         }
         self.agrees(terms)?;
-        let disks = self.chunks.disk_mark();
+        let disks = self.chunks.disks.disk_mark();
         let missing = self.chunks.pin(hashes)?;
         if missing.len() < hashes.len() && !is_back(KnownBug::DroppedBeforeSync) {
-            self.chunks.sync_since(disks)?;
+            self.chunks.disks.sync_since(disks)?;
         }
         // The node may have been drained before the look-up.
         self.agrees(terms)?;

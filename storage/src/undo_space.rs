@@ -47,7 +47,7 @@ fn check(catalogue: &Catalogue, chunks: &Chunks, mut last: Measured) -> Result<M
     }
     let (retained, began) = (catalogue.retained(), Instant::now());
     let old = [retained.undo, retained.snapshots, retained.versions].into_iter().flatten();
-    chunks.reserve_for(catalogue.file_count() + old.map(|usage| usage.records).sum::<u64>());
+    chunks.reserve().reserve_for(catalogue.file_count() + old.map(|usage| usage.records).sum::<u64>());
     let is_due = retained != last.of && began >= last.rests_until && is_nearly_full(chunks)?;
     if is_due || chunks.awaits_measurement(&retained) {
         chunks.note_releasable(retained, catalogue.releasable(chunks)?.bytes());

@@ -199,7 +199,7 @@ impl Node {
     async fn failed(&self) -> String {
         tokio::select! {
             error = self.storage.log.failed() => format!("the log: {error}"),
-            error = self.storage.chunks.failed() => format!("the extents: {error}"),
+            error = self.storage.chunks.disks.failed() => format!("the extents: {error}"),
             why = self.storage.snapshots.failed() => format!("a snapshot: {why}"),
             why = self.context.raft.stopped() => why,
             why = self.scrub.progress.failed() => why,

@@ -54,7 +54,7 @@ pub(super) async fn pin_durably(
         let held = look(&chunks, catalogue.collect_number(), &hashes, depth)?;
         if held.missing.is_empty() {
             // Every chunk found by the look-up had already been written, so this sync makes all of them durable.
-            chunks.sync_since(held.disks)?;
+            chunks.disks.sync_since(held.disks)?;
         }
         Ok(held)
     };
@@ -62,7 +62,7 @@ pub(super) async fn pin_durably(
 }
 
 fn look(chunks: &Chunks, collect_number: u64, hashes: &[Hash], depth: u32) -> Result<PinOutcome, PinError> {
-    let disks = chunks.disk_mark();
+    let disks = chunks.disks.disk_mark();
     let mut missing: BTreeSet<Hash> = chunks.pin(hashes)?.into_iter().collect();
     let mut content = hashes.len() as u64;
     if depth == 1 && missing.is_empty() {

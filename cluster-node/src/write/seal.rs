@@ -85,7 +85,7 @@ impl Seal<'_> {
 
     async fn sync(&self, disks: DiskMark) -> Result<(), Failure> {
         self.context
-            .chunks(move |chunks| chunks.sync_since(disks))
+            .chunks(move |chunks| chunks.disks.sync_since(disks))
             .await
             .map_err(|error| chunks_failed(&error))
     }

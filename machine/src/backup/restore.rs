@@ -133,13 +133,13 @@ fn fill(
     manifest: &Manifest,
     later: Option<&Filling>,
 ) -> Result<Restored, Error> {
-    let (chunks, disks) = (restoring.chunks(), restoring.chunks().disk_mark());
+    let (chunks, disks) = (restoring.chunks(), restoring.chunks().disks.disk_mark());
     let lost = if later.is_some() {
         reader.restore_base(manifest, chunks)?
     } else {
         reader.restore(manifest, chunks)?
     };
-    chunks.sync_since(disks).map_err(gossamer_backup::Error::from)?;
+    chunks.disks.sync_since(disks).map_err(gossamer_backup::Error::from)?;
     // The old ones come first, so that dropping a current S3 version never uncovers a lost one.
     let drops = lost.iter().map(|record| v1::DropLost { name: record.name.clone(), version: record.version });
     restoring.import(reader.rows(manifest), drops)?;

@@ -135,7 +135,7 @@ impl Bay {
     }
 
     pub(super) fn report(&mut self, chunks: &Chunks) -> DiskReport {
-        let known = chunks.disk_report(self.slot());
+        let known = chunks.disks.disk_report(self.slot());
         let (state, why) = match (self.files.detached(), &known) {
             (None, Err(_)) | (Some(Detached::Released), _) => (DiskUse::Opening, String::new()),
             (None, Ok(known)) if self.listed.is_leaving => (DiskUse::Leaving, known.why.clone()),

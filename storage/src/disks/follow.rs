@@ -67,7 +67,7 @@ impl Disks {
         }
         let chunks =
             Chunks::open_with_disks(&self.world, &self.folder.join("extents"), backend, config, &present)?;
-        chunks.set_takes_large(Slot::FOLDER, !following.list.spares_folder);
+        chunks.disks.set_takes_large(Slot::FOLDER, !following.list.spares_folder);
         self.publish(following, &chunks);
         Ok(chunks)
     }
@@ -151,15 +151,19 @@ impl Disks {
 
     fn adopt(&self, following: &mut Following, list: DiskList, chunks: &Chunks) {
         self.arrange_bays(&mut following.bays, &list);
-        following.bays.iter().for_each(|bay| chunks.set_takes_large(bay.slot(), !bay.listed.is_leaving));
-        chunks.set_takes_large(Slot::FOLDER, !list.spares_folder);
+        following
+            .bays
+            .iter()
+            .for_each(|bay| chunks.disks.set_takes_large(bay.slot(), !bay.listed.is_leaving));
+        chunks.disks.set_takes_large(Slot::FOLDER, !list.spares_folder);
         following.list = list;
     }
 
     /// Completes the removal of disks whose chunks have moved.
     fn remove_emptied(&self, following: &mut Following, chunks: &Chunks) -> Result<(), DiskError> {
         let is_emptied = |bay: &Bay| {
-            bay.listed.is_leaving && chunks.disk_report(bay.slot()).is_ok_and(|disk| disk.stored_bytes == 0)
+            bay.listed.is_leaving
+                && chunks.disks.disk_report(bay.slot()).is_ok_and(|disk| disk.stored_bytes == 0)
         };
         let Some(position) = following.bays.iter().position(is_emptied) else { return Ok(()) };
         let (mut editor, bay) = (Editor::open(&self.world, &self.folder)?, &following.bays[position]);
@@ -176,7 +180,7 @@ impl Disks {
         if list.revision == 0 {
             return;
         }
-        let mut folder = chunks.disk_report(Slot::FOLDER).unwrap_or_default();
+        let mut folder = chunks.disks.disk_report(Slot::FOLDER).unwrap_or_default();
         (folder.path, folder.is_data_folder) = (self.folder.to_string_lossy().into_owned(), true);
         folder.set_state(match folder.large_bytes {
             _ if !list.spares_folder => DiskUse::Working,

@@ -9,7 +9,7 @@ use rand::{Rng, SeedableRng};
 
 use super::*;
 use crate::extents::tests::{Fixture, chunk, put};
-use crate::extents::{ChunkError, Chunks, Config, Purpose, Remedy};
+use crate::extents::{ChunkError, Chunks, Config, Purpose, Remedy, take_inventory};
 
 const PATHS: [&str; 3] = ["/a", "/b", "/c"];
 const LARGE_BYTES: usize = 66_000;
@@ -130,14 +130,14 @@ fn every_disk_adds_room() {
 fn a_disk_fails() {
     let machine = Machine::new();
     let (disks, chunks) = machine.start();
-    let (hashes, mark) = (machine.store(&chunks, 8), chunks.disk_mark());
+    let (hashes, mark) = (machine.store(&chunks, 8), chunks.disks.disk_mark());
     (10..18).for_each(|seed| _ = put(&chunks, seed, LARGE_BYTES));
     machine.memories[0].fail_sync(1);
-    assert!(matches!(chunks.sync_since(mark), Err(ChunkError::DiskLeft)));
+    assert!(matches!(chunks.disks.sync_since(mark), Err(ChunkError::DiskLeft)));
     assert!(chunks.pin(&hashes).unwrap().len() == 4 && chunks.missing_count() > 0);
     assert_eq!(states(&disks, &chunks), [DiskUse::Failed, DiskUse::Working]);
     assert_eq!((chunks.missing_count(), chunks.healing().bad), (4, 0));
-    assert!(chunks.sync_since(mark).is_err());
+    assert!(chunks.disks.sync_since(mark).is_err());
 
     assert_eq!(machine.add(0, b"ours").unwrap(), Added::Again);
     assert_eq!(states(&disks, &chunks), [DiskUse::Working; 2]);
@@ -242,12 +242,13 @@ fn no_confirmed_chunk_is_lost() {
                 }
                 6 | 7 => disks.check(&chunks).unwrap(),
                 8 | 9 => _ = chunks.compact_one(),
-                10 => _ = chunks.unlink_some(u64::MAX).and_then(|_| chunks.take_inventory()),
+                10 => _ = chunks.unlink_some(u64::MAX).and_then(|_| take_inventory(&chunks.disks)),
                 _ => {
-                    let ((hash, data), mark) = (&contents[random.random_range(0..30)], chunks.disk_mark());
+                    let ((hash, data), mark) =
+                        (&contents[random.random_range(0..30)], chunks.disks.disk_mark());
                     if chunks.put(*hash, data, Purpose::Upload).is_ok()
                         && random.random()
-                        && chunks.sync_since(mark).is_ok()
+                        && chunks.disks.sync_since(mark).is_ok()
                     {
                         confirmed.push(*hash);
                     }

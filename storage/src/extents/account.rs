@@ -1,17 +1,18 @@
-//! Decides whether a write fits above the reserve.
+//! Decides whether a write fits above the reserve of one disk.
 
 use std::io;
-use std::sync::Mutex;
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use gossamer_records::{size, v1};
-use gossamer_world::files::{self, Space};
+use gossamer_world::Files;
+use gossamer_world::files::Space;
 use tokio::time::Instant;
 
-use super::disk::Disk;
-use super::space::Pool;
-use super::{ChunkError, Chunks, Purpose, locked};
+use super::reserve::Reserve;
+use super::{Purpose, locked};
 
 /// How long the free space that the file system reported is cached. Bytes that this process writes meanwhile are subtracted.
 const FREE_SPACE_TTL: Duration = Duration::from_millis(100);
@@ -64,8 +65,10 @@ impl Remedy {
 }
 
 /// What is known of the space of one disk.
-#[derive(Default)]
 pub(super) struct SpaceAccount {
+    files: Arc<dyn Files>,
+    dir: PathBuf,
+    pub(super) reserve: Reserve,
     /// The free space that the file system reported a moment ago, minus what was written since.
     left: Mutex<Option<FreeSpace>>,
     last_free: AtomicU64,
@@ -73,6 +76,10 @@ pub(super) struct SpaceAccount {
 }
 
 impl SpaceAccount {
+    pub(super) fn new(files: Arc<dyn Files>, dir: PathBuf, reserve: Reserve) -> Self {
+        SpaceAccount { files, dir, reserve, left: None.into(), last_free: 0.into(), refused_at: None.into() }
+    }
+
     /// Returns the free space in bytes that the file system reported last.
     pub(super) fn last_free(&self) -> u64 {
         self.last_free.load(Ordering::Relaxed)
@@ -85,11 +92,60 @@ impl SpaceAccount {
     pub(super) fn is_refusing(&self) -> bool {
         locked(&self.refused_at).is_some_and(|at| at.elapsed() < REFUSAL_MEMORY)
     }
+
+    /// Claims the room for an upload without blocking. False if [`SpaceAccount::try_claim`] has to decide.
+    pub(super) fn claim_now(&self, bytes: u64) -> bool {
+        let Ok(mut account) = self.left.try_lock() else { return false };
+        account.as_mut().is_some_and(|left| left.is_fresh() && self.take(left, bytes, Purpose::Upload))
+    }
+
+    /// Returns the free space of a moment ago, if that needs no waiting.
+    pub(super) fn free_now(&self) -> Option<u64> {
+        Some(self.left.try_lock().ok()?.filter(FreeSpace::is_fresh)?.free)
+    }
+
+    /// Asks the disk for its space, and renews its reserve.
+    pub(super) fn measure(&self) -> io::Result<Space> {
+        let space = self.files.space(&self.dir)?;
+        self.last_free.store(space.free, Ordering::Relaxed);
+        self.reserve.measure(&*self.files, &space);
+        Ok(space)
+    }
+
+    /// Reserves `bytes` if the purpose may have them. Does not start to make room otherwise.
+    pub(super) fn try_claim(&self, bytes: u64, purpose: Purpose) -> io::Result<Result<(), TooFull>> {
+        self.with_account(|left| {
+            if self.take(left, bytes, purpose) { Ok(()) } else { Err(TooFull { free: left.free }) }
+        })
+    }
+
+    /// Returns the free space above the reserve as of a moment ago.
+    pub(super) fn recent_room(&self) -> io::Result<u64> {
+        self.with_account(|left| left.free.saturating_sub(self.reserve.min_free()))
+    }
+
+    fn with_account<T>(&self, then: impl FnOnce(&mut FreeSpace) -> T) -> io::Result<T> {
+        let mut account = locked(&self.left);
+        let left = match account.filter(FreeSpace::is_fresh) {
+            Some(left) => left,
+            None => FreeSpace { at: Instant::now(), free: self.measure()?.free },
+        };
+        Ok(then(account.insert(left)))
+    }
+
+    /// Subtracts `bytes` if the purpose may have them, and returns whether it did.
+    fn take(&self, left: &mut FreeSpace, bytes: u64, purpose: Purpose) -> bool {
+        let fits = purpose == Purpose::Apply || left.free >= self.reserve.min_free().saturating_add(bytes);
+        if fits {
+            left.free = left.free.saturating_sub(bytes);
+        }
+        fits
+    }
 }
 
 /// A claim that was refused.
 pub(super) struct TooFull {
-    free: u64,
+    pub(super) free: u64,
 }
 
 #[derive(Clone, Copy)]
@@ -102,128 +158,5 @@ struct FreeSpace {
 impl FreeSpace {
     fn is_fresh(&self) -> bool {
         self.at.elapsed() < FREE_SPACE_TTL
-    }
-}
-
-impl Chunks {
-    /// Returns an error if small files of this size would be refused.
-    pub fn has_room(&self, bytes: u64) -> Result<(), ChunkError> {
-        self.claim(bytes, Purpose::Upload)
-    }
-
-    /// Claims the room for an upload without blocking. False if [`Chunks::has_room`] has to decide.
-    pub fn has_room_now(&self, bytes: u64) -> bool {
-        let Ok(mut account) = self.folder.space.left.try_lock() else { return false };
-        account
-            .as_mut()
-            .is_some_and(|left| left.is_fresh() && self.take(&self.folder, left, bytes, Purpose::Upload))
-    }
-
-    /// Returns an error if the disks have no room for `bytes` of large chunks right now. Claims nothing.
-    pub fn would_fit(&self, bytes: u64) -> Result<(), ChunkError> {
-        let pool = self.large_pool();
-        let free = self.space_of(pool)?.free;
-        if free.saturating_sub(self.min_free()) >= bytes {
-            Ok(())
-        } else {
-            Err(self.refusal(pool, free, bytes))
-        }
-    }
-
-    /// Asks a disk for its space. For the data folder, renews [`Chunks::min_free`].
-    pub(super) fn measure(&self, disk: &Disk) -> io::Result<Space> {
-        let space = disk.files.space(&disk.dir)?;
-        disk.space.last_free.store(space.free, Ordering::Relaxed);
-        if disk.is_folder() {
-            self.measure_reserve(&space);
-        }
-        Ok(space)
-    }
-
-    /// Returns the bytes that uploads leave free. A chunk disk needs them only for compaction.
-    pub(super) fn reserve_of(&self, disk: &Disk) -> u64 {
-        if disk.is_folder() { self.min_free() } else { self.config.reserve_bytes }
-    }
-
-    /// Asks the data folder for the free space above the reserve, in bytes.
-    pub(crate) fn room(&self) -> io::Result<u64> {
-        Ok(self.folder_space()?.free.saturating_sub(self.min_free()))
-    }
-
-    /// Returns the free space of a moment ago in bytes, without blocking. `None` if the disks have to be asked first, or another
-    /// thread is asking right now.
-    pub fn free_now(&self) -> Option<u64> {
-        let free = self.folder.space.left.try_lock().ok()?.filter(FreeSpace::is_fresh)?.free;
-        (self.large_pool() == Pool::Folder).then_some(free)
-    }
-
-    /// Reserves `bytes` in the data folder. Fails if that would touch the reserve and the purpose may not use it.
-    pub(super) fn claim(&self, bytes: u64, purpose: Purpose) -> Result<(), ChunkError> {
-        self.try_claim(&self.folder, bytes, purpose)?
-            .map_err(|TooFull { free }| self.refusal(Pool::Folder, free, bytes))
-    }
-
-    /// Reserves `bytes` on a disk if the purpose may have them. Does not start to make room otherwise.
-    pub(super) fn try_claim(
-        &self,
-        disk: &Disk,
-        bytes: u64,
-        purpose: Purpose,
-    ) -> io::Result<Result<(), TooFull>> {
-        self.with_account(disk, |left| {
-            if self.take(disk, left, bytes, purpose) { Ok(()) } else { Err(TooFull { free: left.free }) }
-        })
-    }
-
-    /// Returns the free space above a disk's reserve as of a moment ago.
-    pub(super) fn recent_room(&self, disk: &Disk) -> io::Result<u64> {
-        self.with_account(disk, |left| left.free.saturating_sub(self.reserve_of(disk)))
-    }
-
-    fn with_account<T>(&self, disk: &Disk, then: impl FnOnce(&mut FreeSpace) -> T) -> io::Result<T> {
-        let mut account = locked(&disk.space.left);
-        let left = match account.filter(FreeSpace::is_fresh) {
-            Some(left) => left,
-            None => FreeSpace { at: Instant::now(), free: self.measure(disk)?.free },
-        };
-        Ok(then(account.insert(left)))
-    }
-
-    /// Subtracts `bytes` if the purpose may have them, and returns whether it did.
-    fn take(&self, disk: &Disk, left: &mut FreeSpace, bytes: u64, purpose: Purpose) -> bool {
-        let fits = purpose == Purpose::Apply || left.free >= self.reserve_of(disk).saturating_add(bytes);
-        if fits {
-            left.free = left.free.saturating_sub(bytes);
-        }
-        fits
-    }
-
-    /// Converts the error of a failed write. A full disk becomes [`ChunkError::NoSpace`].
-    pub(super) fn write_error(&self, disk: &Disk, error: io::Error) -> ChunkError {
-        self.needs_probe.fetch_or(disk.is_folder(), Ordering::Relaxed);
-        if !files::is_full(&error) {
-            if !disk.is_folder() && !files::is_lack_of_resources(&error) {
-                disk.fail(&error);
-            }
-            return error.into();
-        }
-        let (Space { free, lacks_inodes, .. }, reserve) =
-            (self.measure(disk).unwrap_or_default(), self.reserve_of(disk));
-        let remedy = match error.kind() {
-            io::ErrorKind::QuotaExceeded => Remedy::RaiseQuota,
-            _ if lacks_inodes && free > reserve => Remedy::FreeInodes,
-            _ => Remedy::DeleteFiles,
-        };
-        ChunkError::NoSpace { free, reserve, remedy }
-    }
-
-    /// Converts the error of a failed write to an open file. Unless the disk was full, it has failed, and other disks or nodes
-    /// have to store the chunk.
-    pub(super) fn failed_write(&self, disk: &Disk, error: io::Error) -> ChunkError {
-        let error = self.write_error(disk, error);
-        if let ChunkError::Io(error) = &error {
-            disk.fail(error);
-        }
-        error
     }
 }

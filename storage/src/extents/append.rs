@@ -12,7 +12,7 @@ use gossamer_world::files::Mode;
 use super::disk::{Disk, on_disk};
 use super::lock::HeldLock;
 use super::record::{self, EXTENT_HEADER_BYTES, ExtentHeader, Location, RECORD_HEADER_BYTES};
-use super::{ChunkError, Chunks, locked};
+use super::{ChunkError, locked};
 
 /// The extents of one disk. Has its own lock, which is taken after the index lock and never before it.
 #[derive(Default)]
@@ -165,15 +165,10 @@ impl Layout {
     }
 }
 
-impl Chunks {
+impl Disk {
     /// Writes a record whose space was claimed. It is pending until [`Disk::indexed`].
-    pub(super) fn append(
-        &self,
-        disk: &Disk,
-        hash: &Hash,
-        data: &Bytes,
-    ) -> Result<AppendedRecord, ChunkError> {
-        let reservation = self.reserve(disk, data.len())?;
+    pub(super) fn append(&self, hash: &Hash, data: &Bytes) -> Result<AppendedRecord, ChunkError> {
+        let reservation = self.reserve(data.len())?;
         let at = reservation.location;
         // The header is written last, so that after a kill of the process every existing header has its payload.
         let header = record::encode_record(reservation.nonce, hash, at.length);
@@ -184,19 +179,19 @@ impl Chunks {
             .and_then(|()| reservation.file.write_all_at(&header, at.offset));
         drop(write_lock);
         if let Err(error) = written {
-            disk.release_reservation(&at);
-            return Err(self.failed_write(disk, error));
+            self.release_reservation(&at);
+            return Err(self.failed_write(error));
         }
-        disk.wrote(&reservation);
+        self.wrote(&reservation);
         Ok(AppendedRecord(at))
     }
 
-    pub(super) fn reserve(&self, disk: &Disk, length: usize) -> Result<ReservedRecord, ChunkError> {
+    pub(super) fn reserve(&self, length: usize) -> Result<ReservedRecord, ChunkError> {
         let span = Location::span_of(length);
-        let _alone = locked(&disk.reserving);
-        let mut layout = locked(&disk.layout);
-        if layout.active_end().is_none_or(|end| end + span > disk.extent_bytes) {
-            layout = self.begin_extent(disk, layout)?;
+        let _alone = locked(&self.reserving);
+        let mut layout = locked(&self.layout);
+        if layout.active_end().is_none_or(|end| end + span > self.extent_bytes) {
+            layout = self.begin_extent(layout)?;
         }
         let Layout { extents, active: Some(active), pending, .. } = &mut *layout else {
             return Err(ChunkError::Failed("no active extent".to_owned()));
@@ -219,32 +214,31 @@ impl Chunks {
 
     /// Releases the lock of the layout while it writes.
     fn begin_extent<'a>(
-        &self,
-        disk: &'a Disk,
+        &'a self,
         layout: MutexGuard<'a, Layout>,
     ) -> Result<MutexGuard<'a, Layout>, ChunkError> {
         let number = layout.next;
         let unwritten = layout.pending.first().map_or(number, |(extent, _)| *extent);
-        let durable_below = disk.syncing.first_unsynced().map_or(unwritten, |first| first.min(unwritten));
+        let durable_below = self.syncing.first_unsynced().map_or(unwritten, |first| first.min(unwritten));
         drop(layout);
         // Checked after `first_unsynced`: a failed sync leaves no unsynced extents behind, but they must not be declared durable.
-        disk.check()?;
+        self.check()?;
         let header = ExtentHeader {
             number: on_disk(number),
-            nonce: disk.random.number(),
+            nonce: self.random.number(),
             durable_below: on_disk(durable_below),
         };
-        let path = disk.path(number);
-        let file = disk.files.open(&path, Mode::Create).map_err(|error| self.write_error(disk, error))?;
+        let path = self.path(number);
+        let file = self.files.open(&path, Mode::Create).map_err(|error| self.write_error(error))?;
         if let Err(error) = file.write_all_at(&header.encode(), 0) {
-            locked(&disk.layout).next += 1;
+            locked(&self.layout).next += 1;
             // The file is empty. If it cannot be removed either, the next start finds it unreadable and without chunks.
-            let _ = disk.files.remove(&path);
-            return Err(self.failed_write(disk, error));
+            let _ = self.files.remove(&path);
+            return Err(self.failed_write(error));
         }
-        disk.syncing.began(number, &file);
-        disk.handles.keep(number, &file);
-        let mut layout = locked(&disk.layout);
+        self.syncing.began(number, &file);
+        self.handles.keep(number, &file);
+        let mut layout = locked(&self.layout);
         layout.next += 1;
         layout.extents.insert(number, Extent::new(EXTENT_HEADER_BYTES));
         layout.active = Some(ActiveExtent {
@@ -256,9 +250,7 @@ impl Chunks {
         });
         Ok(layout)
     }
-}
 
-impl Disk {
     /// Whether a record of `span` bytes fits into the extent that is being filled.
     pub(super) fn has_extent_for(&self, span: u64) -> bool {
         locked(&self.layout).active_end().is_some_and(|end| end + span <= self.extent_bytes)

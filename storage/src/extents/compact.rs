@@ -67,7 +67,7 @@ impl Chunks {
                 return Ok(Some(vacated));
             }
         }
-        for disk in self.disks().iter().filter(|disk| !disk.takes_large()) {
+        for disk in self.disks.in_use().iter().filter(|disk| !disk.takes_large()) {
             if self.drain_one(disk)? {
                 return Ok(Some(Vacated::Extent));
             }
@@ -76,16 +76,16 @@ impl Chunks {
     }
 
     fn compact_on(&self, disk: &Arc<Disk>, urgency: Urgency) -> Result<Option<Vacated>, ChunkError> {
-        let budget = self.copy_budget(disk.space.last_free());
+        let budget = disk.space.reserve.copy_budget(disk.space.last_free());
         let Some((number, extent)) = self.choose(disk, urgency, budget) else { return Ok(None) };
         let mut records = self.live_records(number, extent.live)?;
         let moving = records.split_off(first_to_move(&records, budget));
-        self.pools_of(disk).for_each(|pool| self.pressure(pool).copied_bytes = bytes_of(&moving));
+        self.disks.pools_of(disk).for_each(|pool| self.pressure(pool).copied_bytes = bytes_of(&moving));
         self.move_chunks(moving, Destination::Same(disk))?;
         let Some((_, last)) = records.last() else {
             // If the index has lost rows, the extent would otherwise never count as empty.
             locked(&disk.layout).lose_rest(number);
-            self.pools_of(disk).for_each(|pool| self.pressure(pool).compacted(extent.dead()));
+            self.disks.pools_of(disk).for_each(|pool| self.pressure(pool).compacted(extent.dead()));
             return Ok(Some(Vacated::Extent));
         };
         if last.offset + last.span() >= extent.end {
@@ -111,10 +111,10 @@ impl Chunks {
         disk.sync_names()?;
         let file = disk.files.open(&disk.path(tail.extent), Mode::Write)?;
         let bytes = file.len()?.saturating_sub(tail.offset);
-        self.pools_of(disk).for_each(|pool| self.pressure(pool).removing(bytes));
+        self.disks.pools_of(disk).for_each(|pool| self.pressure(pool).removing(bytes));
         file.set_len(tail.offset)
             .and_then(|()| file.sync_data())
-            .map_err(|error| self.failed_write(disk, error))?;
+            .map_err(|error| disk.failed_write(error))?;
         locked(&disk.layout).extents.entry(tail.extent).and_modify(|extent| extent.end = tail.offset);
         Ok(())
     }
@@ -130,7 +130,7 @@ impl Chunks {
             layout.close_active();
         }
         let is_short = |extent: &Extent| {
-            extent.live * 2 < self.config.extent_bytes && extent.live.max(extent.blocked_by) <= budget
+            extent.live * 2 < disk.extent_bytes && extent.live.max(extent.blocked_by) <= budget
         };
         let several = layout.sealed().filter(|(_, extent)| extent.live > 0 && is_short(extent)).count() > 1;
         let wanted = layout.sealed().filter(|(_, extent)| is_sparse(extent) || several && is_short(extent));
@@ -183,9 +183,10 @@ impl Chunks {
         copies: &mut Vec<Copied>,
     ) -> Result<(), ChunkError> {
         for (hash, from) in records {
-            self.check()?;
+            self.disks.check()?;
             // Asking the index where it is would read a random page for each chunk. If it was freed meanwhile, its copy is dead space.
-            let whole = self.read_record(&hash, &from).ok().flatten().filter(|data| Hash::of(data) == hash);
+            let whole =
+                self.disks.read_record(&hash, &from).ok().flatten().filter(|data| Hash::of(data) == hash);
             let data = match whole.map_or_else(|| self.get_checked(&hash), |data| Ok(Some(data))) {
                 Ok(Some(data)) => data,
                 // The record is damaged, and its chunk has been dropped or freed.
@@ -195,8 +196,8 @@ impl Chunks {
             let (disk, AppendedRecord(to)) = match to {
                 Destination::Same(disk) => {
                     // Only counts the bytes, because this purpose is never refused.
-                    let _ = self.try_claim(disk, from.span(), Purpose::Apply)?;
-                    (disk.clone(), self.append(disk, &hash, &data)?)
+                    let _ = disk.space.try_claim(from.span(), Purpose::Apply)?;
+                    (disk.clone(), disk.append(&hash, &data)?)
                 }
                 Destination::OtherDisks => self.place(&hash, &data, Purpose::Repair)?,
             };

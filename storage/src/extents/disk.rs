@@ -13,14 +13,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use gossamer_world::detachable::{Detachable, Detached};
-use gossamer_world::files::Mode;
+use gossamer_world::files::{self, Mode};
 use gossamer_world::{File, Files, Random};
 
 use super::account::SpaceAccount;
 use super::append::Layout;
 use super::handles::Handles;
+use super::reserve::Reserve;
 use super::sync::SyncTracker;
-use super::{ChunkError, locked, rows};
+use super::{ChunkError, Config, Remedy, locked, rows};
 use crate::fatal::Fatal;
 use crate::kv::backend::Row;
 
@@ -65,26 +66,28 @@ pub(super) struct Disk {
     pub(super) handles: Handles,
     pub(super) space: SpaceAccount,
     pub(super) failed: Fatal,
+    pub(super) needs_probe: AtomicBool,
     /// Whether all its records are in the index. Until then it is only read.
     pub(super) is_open: AtomicBool,
     pub(super) takes_large: AtomicBool,
 }
 
 impl Disk {
-    pub(super) fn new(files: Arc<dyn Files>, dir: &Path, random: Arc<dyn Random>, extent_bytes: u64) -> Self {
+    pub(super) fn new(files: Arc<dyn Files>, dir: &Path, random: Arc<dyn Random>, config: &Config) -> Self {
         Disk {
             slot: Slot::FOLDER,
             dir: dir.to_owned(),
+            space: SpaceAccount::new(files.clone(), dir.to_owned(), Reserve::new(config.reserve_bytes)),
             files,
             detachable: None,
             random,
-            extent_bytes,
+            extent_bytes: config.extent_bytes,
             layout: Mutex::default(),
             reserving: Mutex::default(),
             syncing: SyncTracker::default(),
             handles: Handles::default(),
-            space: SpaceAccount::default(),
             failed: Fatal::default(),
+            needs_probe: false.into(),
             is_open: false.into(),
             takes_large: true.into(),
         }
@@ -156,5 +159,46 @@ impl Disk {
     /// Returns the row that says up to where the records of this disk are in the index.
     pub(super) fn watermark_row(&self) -> Row {
         (rows::watermark_key(self.slot), Some(rows::watermark(locked(&self.layout).watermark())))
+    }
+
+    /// Converts the error of a failed write. A full disk becomes [`ChunkError::NoSpace`].
+    pub(super) fn write_error(&self, error: io::Error) -> ChunkError {
+        self.needs_probe.store(true, Ordering::Relaxed);
+        if !files::is_full(&error) {
+            if !self.is_folder() && !files::is_lack_of_resources(&error) {
+                self.fail(&error);
+            }
+            return error.into();
+        }
+        let (files::Space { free, lacks_inodes, .. }, reserve) =
+            (self.space.measure().unwrap_or_default(), self.space.reserve.min_free());
+        let remedy = match error.kind() {
+            io::ErrorKind::QuotaExceeded => Remedy::RaiseQuota,
+            _ if lacks_inodes && free > reserve => Remedy::FreeInodes,
+            _ => Remedy::DeleteFiles,
+        };
+        ChunkError::NoSpace { free, reserve, remedy }
+    }
+
+    /// Converts the error of a failed write to an open file. Unless the disk was full, it has failed, and other disks or nodes
+    /// have to store the chunk.
+    pub(super) fn failed_write(&self, error: io::Error) -> ChunkError {
+        let error = self.write_error(error);
+        if let ChunkError::Io(error) = &error {
+            self.fail(error);
+        }
+        error
+    }
+
+    /// Turns an error of a chunk disk into `None`, and takes the disk out. Errors of the index and the data folder remain.
+    pub(super) fn absorb_failure<T>(&self, result: Result<T, ChunkError>) -> Result<Option<T>, ChunkError> {
+        let Err(error) = &result else { return result.map(Some) };
+        let Some(files) = &self.detachable else { return result.map(Some) };
+        files.detach(Detached::Failed(error.to_string()));
+        if matches!(error, ChunkError::Index(_) | ChunkError::Failed(_)) {
+            result.map(Some)
+        } else {
+            Ok(None)
+        }
     }
 }

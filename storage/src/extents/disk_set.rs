@@ -1,27 +1,28 @@
-//! The set of chunk disks: they enter it with their chunks, and leave it without them, while the node runs.
+//! The set of disks. Chunk disks enter it with their chunks, and leave it without them, while the node runs.
 //!
 //! # Invariants
 //! - From the moment a disk is out, none of its chunks counts as held, and the node counts as lacking chunks. Its rows go afterwards.
 //! - A disk enters a slot only when no row names that slot.
-//! - No chunk on a disk that was taken out is confirmed: see [`Chunks::sync_since`].
+//! - No chunk on a disk that was taken out is confirmed: see [`DiskSet::sync_since`].
 
 use std::collections::BTreeMap;
 use std::io;
-use std::path::PathBuf;
-use std::sync::Arc;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex};
 
+use bytes::Bytes;
+use gossamer_records::hash::Hash;
+use gossamer_records::limits::CHUNK_BYTES;
 use gossamer_records::v1::DiskReport;
-use gossamer_world::detachable::{Detachable, Detached};
+use gossamer_world::detachable::Detachable;
+use gossamer_world::files::Space;
+use gossamer_world::known_bug::{self, KnownBug};
+use gossamer_world::{File, World};
 
 use super::disk::{Disk, Slot};
-use super::index::Loss;
-use super::lock::yield_lock;
-use super::record::Location;
-use super::{ChunkError, Chunks, locked, rows};
-
-/// Number of rows that are examined while the index is locked.
-const STEP_ROWS: usize = 1024;
+use super::record::{self, Location, RECORD_HEADER_BYTES};
+use super::{ChunkError, Config, locked};
 
 /// A chunk disk whose identity was checked, and which is locked.
 #[derive(Clone)]
@@ -38,67 +39,71 @@ pub(crate) struct ChunkDisk {
 
 /// The chunk disks that rows may name.
 #[derive(Default)]
-pub(super) struct Attached {
+struct Attached {
     disks: BTreeMap<Slot, Arc<Disk>>,
     /// Number of disks that have left the set.
     gone: usize,
 }
 
 impl Attached {
-    pub(super) fn is_empty(&self) -> bool {
-        self.disks.is_empty()
+    fn out(&self) -> impl Iterator<Item = &Arc<Disk>> {
+        self.disks.values().filter(|disk| disk.is_out())
     }
+}
 
-    /// Returns the number of disks that are out, but whose chunks are not all marked as missing yet.
-    pub(super) fn out(&self) -> usize {
-        self.disks.values().filter(|disk| disk.is_out()).count()
-    }
+/// Less room than this is of no use for large chunks: one chunk and its header.
+pub(super) const MIN_ROOM_BYTES: u64 = CHUNK_BYTES as u64 + 4096;
+
+/// Disks whose space is judged together.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Pool {
+    /// The data folder. A machine without chunk disks has no other pool.
+    Folder,
+    /// All disks that take large chunks, which may include the data folder.
+    Large,
 }
 
 /// Changes whenever a disk is taken out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DiskMark(usize);
 
-impl Chunks {
-    /// Returns the mark for [`Chunks::sync_since`]. It is taken before the chunks are looked up. Does not block.
+/// The data folder and the chunk disks. It knows nothing of the index.
+pub struct DiskSet {
+    folder: Arc<Disk>,
+    attached: Mutex<Attached>,
+    config: Config,
+}
+
+impl DiskSet {
+    pub(super) fn new(world: &World, dir: &Path, config: Config) -> Self {
+        let folder = Arc::new(Disk::new(world.files.clone(), dir, world.random.clone(), &config));
+        DiskSet { folder, attached: Mutex::default(), config }
+    }
+
+    pub(super) fn folder(&self) -> &Arc<Disk> {
+        &self.folder
+    }
+
+    /// Returns the disks that are out, but whose chunks are not all marked as missing yet.
+    pub(super) fn out(&self) -> Vec<Arc<Disk>> {
+        locked(&self.attached).out().cloned().collect()
+    }
+
+    pub(super) fn count_out(&self) -> usize {
+        locked(&self.attached).out().count()
+    }
+
+    /// Frees the slot of a disk that is out, once no row names it.
+    pub(super) fn remove(&self, slot: Slot) {
+        let mut attached = locked(&self.attached);
+        attached.disks.remove(&slot);
+        attached.gone += 1;
+    }
+
+    /// Returns the mark for [`DiskSet::sync_since`]. It is taken before the chunks are looked up. Does not block.
     pub fn disk_mark(&self) -> DiskMark {
         let attached = locked(&self.attached);
-        DiskMark(attached.gone + attached.out())
-    }
-
-    /// Adds a disk and its chunks, which are checked as after a crash. If the disk fails meanwhile, it is out when this returns.
-    pub(crate) fn attach(&self, new: &ChunkDisk) -> Result<(), ChunkError> {
-        self.forget_disks()?;
-        let disk = self.insert(new);
-        self.unless_disk_fails(&disk, self.recover_new(&disk, new.stamp)).map(drop)
-    }
-
-    /// Removes the rows of all disks that are out. Their chunks are then missing, and are fetched again.
-    pub(crate) fn forget_disks(&self) -> Result<(), ChunkError> {
-        let out: Vec<Arc<Disk>> =
-            locked(&self.attached).disks.values().filter(|disk| disk.is_out()).cloned().collect();
-        for disk in out {
-            self.backend.write(vec![(rows::stamp_key(disk.slot), None)])?;
-            let mut after = None;
-            loop {
-                let guard = self.lock();
-                let page = self.page(b'L', after.as_ref(), STEP_ROWS)?;
-                for (hash, value) in &page {
-                    let at = rows::read_location(value)?;
-                    if Slot::of(at.extent) == disk.slot {
-                        guard.forget_record(hash, &at, Loss::Crash)?;
-                    }
-                }
-                drop(guard);
-                let Some((last, _)) = page.get(STEP_ROWS - 1) else { break };
-                after = Some(*last);
-                yield_lock();
-            }
-            let mut attached = locked(&self.attached);
-            attached.disks.remove(&disk.slot);
-            attached.gone += 1;
-        }
-        Ok(())
+        DiskMark(attached.gone + attached.out().count())
     }
 
     /// Says whether a disk takes large chunks. If not, those that it has move to the others.
@@ -111,7 +116,7 @@ impl Chunks {
     /// Returns the sizes of a disk that is in use, and why its chunks do not move if they should.
     pub(crate) fn disk_report(&self, slot: Slot) -> io::Result<DiskReport> {
         let disk = self.disk_of(slot.extent(0))?;
-        let space = self.measure(&disk)?;
+        let space = disk.space.measure()?;
         let layout = locked(&disk.layout);
         let large_bytes = layout.large();
         Ok(DiskReport {
@@ -119,7 +124,7 @@ impl Chunks {
             stored_bytes: layout.live(),
             large_bytes,
             free_bytes: space.free,
-            room_bytes: space.free.saturating_sub(self.reserve_of(&disk)),
+            room_bytes: space.free.saturating_sub(disk.space.reserve.min_free()),
             total_bytes: space.total,
             is_data_folder: disk.is_folder(),
             ..DiskReport::default()
@@ -131,35 +136,14 @@ impl Chunks {
             slot: new.slot,
             detachable: Some(new.files.clone()),
             takes_large: new.takes_large.into(),
-            ..Disk::new(
-                Arc::new(new.files.clone()),
-                &new.dir,
-                self.folder.random.clone(),
-                self.config.extent_bytes,
-            )
+            ..Disk::new(Arc::new(new.files.clone()), &new.dir, self.folder.random.clone(), &self.config)
         });
         locked(&self.attached).disks.insert(new.slot, disk.clone());
         disk
     }
 
-    /// Turns an error of a chunk disk into `None`, and takes the disk out. Errors of the index and the data folder remain.
-    pub(super) fn unless_disk_fails<T>(
-        &self,
-        disk: &Disk,
-        result: Result<T, ChunkError>,
-    ) -> Result<Option<T>, ChunkError> {
-        let Err(error) = &result else { return result.map(Some) };
-        let Some(files) = &disk.detachable else { return result.map(Some) };
-        files.detach(Detached::Failed(error.to_string()));
-        if matches!(error, ChunkError::Index(_) | ChunkError::Failed(_)) {
-            result.map(Some)
-        } else {
-            Ok(None)
-        }
-    }
-
     /// Returns the disks that are open and not out, the data folder first.
-    pub(super) fn disks(&self) -> Vec<Arc<Disk>> {
+    pub(super) fn in_use(&self) -> Vec<Arc<Disk>> {
         let attached = locked(&self.attached);
         let working =
             attached.disks.values().filter(|disk| disk.is_open.load(Ordering::Acquire) && !disk.is_out());
@@ -194,5 +178,130 @@ impl Chunks {
         if let Ok(disk) = self.disk_of(at.extent) {
             locked(&disk.layout).lose(at);
         }
+    }
+
+    /// Returns the space of a pool as if it were one disk with the reserve of the data folder.
+    pub(super) fn space_of(&self, pool: Pool) -> io::Result<Space> {
+        if pool == Pool::Folder {
+            return self.folder.space.measure();
+        }
+        let (mut room, mut size) = (0u64, 0u64);
+        for disk in self.members(pool) {
+            // A disk that does not tell its space takes nothing.
+            let (space, reserve) = (disk.space.measure().unwrap_or_default(), disk.space.reserve.min_free());
+            if space.free.saturating_sub(reserve) >= MIN_ROOM_BYTES && !disk.space.is_refusing() {
+                room = room.saturating_add(space.free - reserve);
+            }
+            size = size.saturating_add(space.total.saturating_sub(reserve));
+        }
+        let reserve = self.folder.space.reserve.min_free();
+        Ok(Space {
+            free: room.saturating_add(reserve),
+            total: size.saturating_add(reserve),
+            lacks_inodes: false,
+        })
+    }
+
+    /// Returns the pool to which large chunks go.
+    pub(super) fn large_pool(&self) -> Pool {
+        if self.folder.takes_large() && locked(&self.attached).disks.is_empty() {
+            Pool::Folder
+        } else {
+            Pool::Large
+        }
+    }
+
+    pub(super) fn members(&self, pool: Pool) -> Vec<Arc<Disk>> {
+        let mut disks = self.in_use();
+        disks.retain(|disk| self.pools_of(disk).any(|its| its == pool));
+        disks
+    }
+
+    pub(super) fn pools_of(&self, disk: &Disk) -> impl Iterator<Item = Pool> + use<> {
+        let large = (disk.takes_large() && self.large_pool() == Pool::Large).then_some(Pool::Large);
+        disk.is_folder().then_some(Pool::Folder).into_iter().chain(large)
+    }
+
+    /// Returns the number of bytes that the held chunks take in extents. Does not wait for a disk.
+    pub fn stored_bytes(&self) -> u64 {
+        self.in_use().iter().map(|disk| locked(&disk.layout).live()).sum()
+    }
+
+    /// Returns the part of [`DiskSet::stored_bytes`] that is in chunks of more than 64 KiB.
+    pub fn large_bytes(&self) -> u64 {
+        self.in_use().iter().map(|disk| locked(&disk.layout).large()).sum()
+    }
+
+    /// Returns the extents from this number on, with their lengths in bytes.
+    pub(crate) fn extents_from(&self, number: u64) -> Vec<(u64, u64)> {
+        let mut extents = Vec::new();
+        for disk in self.in_use() {
+            extents.extend(
+                locked(&disk.layout).extents.range(number..).map(|(number, extent)| (*number, extent.end)),
+            );
+        }
+        extents
+    }
+
+    /// Opens the file of an extent. The error is `NotFound` if the extent was freed or compacted, or its disk is out.
+    pub(super) fn file(&self, extent: u64) -> io::Result<Arc<dyn File>> {
+        self.disk_of(extent)?.file(extent)
+    }
+
+    /// Returns the payload, or `None` if there is another record or none at this location.
+    pub(super) fn read_record(&self, hash: &Hash, at: &Location) -> io::Result<Option<Bytes>> {
+        let file = self.file(at.extent)?;
+        let record = Bytes::from(file.read_new(RECORD_HEADER_BYTES + at.length as usize, at.offset)?);
+        Ok(record::is_record_of(&record, hash, at.length).then(|| record.slice(RECORD_HEADER_BYTES..)))
+    }
+
+    /// Tries to keep a rebuild of the index from finding a damaged record. Its replacement may go to another disk, and nothing would
+    /// tell which of the two is the later one.
+    pub(super) fn void_damaged(&self, at: &Location) {
+        if self.large_pool() == Pool::Large
+            && let Ok(disk) = self.disk_of(at.extent)
+            && let Err(error) = disk.void(at).and_then(|()| disk.remove_inventory(at.extent))
+        {
+            tracing::debug!(%error, extent = at.extent, "a damaged record stays");
+        }
+    }
+
+    /// Makes everything durable that was put before the call and is still held, by fdatasync. A failure is final: a chunk disk is taken
+    /// out, and if it is the data folder, the node stops.
+    pub fn sync(&self) -> Result<(), ChunkError> {
+        self.in_use().iter().try_for_each(|disk| disk.absorb_failure(disk.sync()).map(drop))
+    }
+
+    /// Makes all chunks durable that were held at some time since `mark`. Fails with [`ChunkError::DiskLeft`] if a disk may have taken some
+    /// of them away. Chunks may be confirmed only after this.
+    pub fn sync_since(&self, mark: DiskMark) -> Result<(), ChunkError> {
+        self.sync()?;
+        let is_whole = self.disk_mark() == mark || known_bug::is_back(KnownBug::ConfirmedOnFailedDisk);
+        if is_whole { Ok(()) } else { Err(ChunkError::DiskLeft) }
+    }
+
+    /// Syncs if too many extents are waiting for that.
+    pub(super) fn sync_if_due(&self) -> Result<(), ChunkError> {
+        if self.in_use().iter().any(|disk| disk.syncing.is_due()) { self.sync() } else { Ok(()) }
+    }
+
+    /// Syncs the data folder if a full extent of small chunks waits for that. No write asks for it, because the log has them, but a start
+    /// after a kill would check each one.
+    pub(crate) fn sync_small_chunks(&self) -> Result<(), ChunkError> {
+        let Some(first) = self.folder.syncing.first_unsynced() else { return Ok(()) };
+        let is_due = locked(&self.folder.layout)
+            .sealed()
+            .any(|(number, extent)| number >= first && extent.large < extent.live / 2);
+        if is_due { self.folder.sync() } else { Ok(()) }
+    }
+
+    /// Waits until a write or a sync in the data folder has failed. The node must then stop, and the operation is never retried.
+    pub async fn failed(&self) -> io::Error {
+        io::Error::other(self.folder.failed.noted().await)
+    }
+
+    /// Fails if a write or a sync in the data folder has failed before.
+    pub(super) fn check(&self) -> Result<(), ChunkError> {
+        self.folder.check()
     }
 }

@@ -7,7 +7,7 @@ use super::{ChunkError, Chunks, locked};
 impl Chunks {
     /// Whether a disk has extents that it should give up.
     pub(crate) fn is_draining(&self) -> bool {
-        let mut leaving = self.disks().into_iter().filter(|disk| !disk.takes_large());
+        let mut leaving = self.disks.in_use().into_iter().filter(|disk| !disk.takes_large());
         leaving.any(|disk| {
             locked(&disk.layout).extents.values().any(|extent| extent.large > 0 || !disk.is_folder())
         })

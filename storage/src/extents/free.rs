@@ -58,7 +58,7 @@ impl Chunks {
             }
         }
         self.backend.write(batch)?;
-        freed.iter().for_each(|at| self.lose(at));
+        freed.iter().for_each(|at| self.disks.lose(at));
         locked(&self.unreferenced).remove(freed.iter().map(|at| at.span()).sum());
         Ok(page.last().map(|(hash, _)| *hash))
     }
@@ -66,12 +66,12 @@ impl Chunks {
     /// Unlinks extents without live chunks, up to `max_bytes` but at least one. Returns the number of bytes unlinked, or 0 if
     /// there were none.
     pub(crate) fn unlink_some(&self, max_bytes: u64) -> Result<u64, ChunkError> {
-        let mut unlinked = self.disks().into_iter().map(|disk| self.unlink_from(&disk, max_bytes));
+        let mut unlinked = self.disks.in_use().into_iter().map(|disk| self.unlink_from(&disk, max_bytes));
         unlinked.find(|bytes| !matches!(bytes, Ok(0))).unwrap_or(Ok(0))
     }
 
     fn unlink_from(&self, disk: &Disk, max_bytes: u64) -> Result<u64, ChunkError> {
-        let (pools, mut unlinked) = (Vec::from_iter(self.pools_of(disk)), 0);
+        let (pools, mut unlinked) = (Vec::from_iter(self.disks.pools_of(disk)), 0);
         loop {
             let guard = self.lock();
             let mut layout = guard.lock_layout(disk);

@@ -22,55 +22,45 @@ use gossamer_records::limits::CHUNK_BYTES;
 use gossamer_world::files::Mode;
 
 use super::disk::Disk;
+use super::disk_set::DiskSet;
 use super::index::is_damage;
 use super::record::{EXTENT_HEADER_BYTES, ExtentHeader, Location};
-use super::walk::Records;
-use super::{ChunkError, Chunks, locked};
+use super::walk::{Records, open_with_header, scan_records};
+use super::{ChunkError, locked};
 
 const MAGIC: &[u8; 8] = b"GOSSINV1";
 const EXTENSION: &str = "inventory";
 const ENTRY_BYTES: usize = Hash::BYTES + 8 + 4;
 
-impl Chunks {
-    /// Writes one inventory that is lacking. Returns false if there is none to write, or no room for it. Must not run beside compaction.
-    pub fn take_inventory(&self) -> Result<bool, ChunkError> {
-        let mut taken = self.disks().into_iter().map(|disk| self.take_inventory_of(&disk));
-        taken.find(|taken| !matches!(taken, Ok(false))).unwrap_or(Ok(false))
-    }
+/// Writes one inventory that is lacking. Returns false if there is none to write, or no room for it. Must not run beside compaction.
+pub fn take_inventory(disks: &DiskSet) -> Result<bool, ChunkError> {
+    let mut taken = disks.in_use().into_iter().map(|disk| take_inventory_of(disks, &disk));
+    taken.find(|taken| !matches!(taken, Ok(false))).unwrap_or(Ok(false))
+}
 
-    fn take_inventory_of(&self, disk: &Disk) -> Result<bool, ChunkError> {
-        let lacking = locked(&disk.layout).sealed().find(|(_, extent)| !extent.is_inventoried);
-        let Some((number, _)) = lacking else { return Ok(false) };
-        let is_synced = disk.syncing.first_unsynced().is_none_or(|first| number < first);
-        // Checked after `first_unsynced`: a failed sync leaves no unsynced extents behind.
-        disk.check()?;
-        if !is_synced || self.measure(disk)?.free <= self.reserve_of(disk) {
-            return Ok(false);
-        }
-        match self.scan_for_inventory(number) {
-            Ok(Some(inventory)) => self.write_inventory(disk, number, &inventory)?,
-            Err(error) if !is_damage(&error) => return Err(error.into()),
-            // A start saves what it can of a damaged extent.
-            _ => {}
-        }
-        disk.set_inventoried(number, true);
-        Ok(true)
+fn take_inventory_of(disks: &DiskSet, disk: &Disk) -> Result<bool, ChunkError> {
+    let lacking = locked(&disk.layout).sealed().find(|(_, extent)| !extent.is_inventoried);
+    let Some((number, _)) = lacking else { return Ok(false) };
+    let is_synced = disk.syncing.first_unsynced().is_none_or(|first| number < first);
+    // Checked after `first_unsynced`: a failed sync leaves no unsynced extents behind.
+    disk.check()?;
+    if !is_synced || disk.space.measure()?.free <= disk.space.reserve.min_free() {
+        return Ok(false);
     }
+    match scan_for_inventory(disks, number) {
+        Ok(Some(inventory)) => disk.write_inventory(number, &inventory)?,
+        Err(error) if !is_damage(&error) => return Err(error.into()),
+        // A start saves what it can of a damaged extent.
+        _ => {}
+    }
+    disk.set_inventoried(number, true);
+    Ok(true)
+}
 
-    fn scan_for_inventory(&self, number: u64) -> io::Result<Option<Vec<u8>>> {
-        let Some((file, header)) = self.open_with_header(number)? else { return Ok(None) };
-        let (scanned, length) = (self.scan_records(number, EXTENT_HEADER_BYTES, usize::MAX)?, file.len()?);
-        Ok(scanned.map(|(records, _)| encode(&header, length, &records)))
-    }
-
-    fn write_inventory(&self, disk: &Disk, number: u64, inventory: &[u8]) -> Result<(), ChunkError> {
-        disk.remove_inventory(number)?;
-        let file = disk.files.open(&disk.inventory_path(number), Mode::Create)?;
-        file.write_all_at(inventory, 0)
-            .and_then(|()| file.sync_data())
-            .map_err(|error| self.failed_write(disk, error))?;
-        disk.sync_names()
-    }
+fn scan_for_inventory(disks: &DiskSet, number: u64) -> io::Result<Option<Vec<u8>>> {
+    let Some((file, header)) = open_with_header(disks, number)? else { return Ok(None) };
+    let (scanned, length) = (scan_records(disks, number, EXTENT_HEADER_BYTES, usize::MAX)?, file.len()?);
+    Ok(scanned.map(|(records, _)| encode(&header, length, &records)))
 }
 
 impl Disk {
@@ -116,6 +106,15 @@ impl Disk {
 
     fn inventory_path(&self, number: u64) -> PathBuf {
         self.path(number).with_extension(EXTENSION)
+    }
+
+    fn write_inventory(&self, number: u64, inventory: &[u8]) -> Result<(), ChunkError> {
+        self.remove_inventory(number)?;
+        let file = self.files.open(&self.inventory_path(number), Mode::Create)?;
+        file.write_all_at(inventory, 0)
+            .and_then(|()| file.sync_data())
+            .map_err(|error| self.failed_write(error))?;
+        self.sync_names()
     }
 }
 

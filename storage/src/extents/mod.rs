@@ -77,13 +77,14 @@ pub use account::Remedy;
 pub(crate) use compact::Vacated;
 pub(crate) use disk::Slot;
 pub(crate) use disk_set::ChunkDisk;
-pub use disk_set::DiskMark;
+pub use disk_set::{DiskMark, DiskSet};
 pub use index::health::Healing;
 pub use index::hold::BackupHold;
 pub use index::references::LockedIndex;
 pub(crate) use index::share::PendingDrop;
 pub use index::share::{BulkRefusal, BulkSpace, Provision};
 pub use index::{IndexGuard, is_damage};
+pub use inventory::take_inventory;
 pub use search::absent_from;
 pub use space::pressure::Outlook;
 pub(crate) use space::pressure::Urgency;
@@ -212,14 +213,12 @@ pub struct Payload {
 
 /// The chunks of a node. Shared. All methods block except the `async` ones.
 pub struct Chunks {
-    folder: Arc<disk::Disk>,
-    attached: Mutex<disk_set::Attached>,
+    /// The directories of extents.
+    pub disks: Arc<DiskSet>,
     /// The disk that took the last large chunk.
     filling: Mutex<Slot>,
     backend: Arc<dyn Backend>,
-    config: Config,
     lock: lock::IndexLock,
-    reserve_use: reserve::ReserveUse,
     /// One for each pool.
     pressure: [Mutex<space::pressure::Pressure>; 2],
     undo: Mutex<space::shortfall::UndoAccount>,
@@ -228,7 +227,6 @@ pub struct Chunks {
     refused: refused::RefusedEntries,
     share: Mutex<index::share::Share>,
     counts: Counts,
-    needs_probe: AtomicBool,
     arriving: arriving::ArrivalTracker,
 }
 
@@ -270,19 +268,12 @@ impl Chunks {
         config: Config,
         disks: &[ChunkDisk],
     ) -> Result<Arc<Self>, ChunkError> {
+        let after_crash = config.after_crash;
         let chunks = Chunks {
-            folder: Arc::new(disk::Disk::new(
-                world.files.clone(),
-                dir,
-                world.random.clone(),
-                config.extent_bytes,
-            )),
-            attached: Mutex::default(),
+            disks: Arc::new(DiskSet::new(world, dir, config)),
             filling: Mutex::default(),
             backend,
-            config,
             lock: lock::IndexLock::default(),
-            reserve_use: reserve::ReserveUse::default(),
             pressure: Default::default(),
             undo: Mutex::default(),
             unreferenced: Mutex::default(),
@@ -290,11 +281,15 @@ impl Chunks {
             refused: refused::RefusedEntries::default(),
             share: Mutex::default(),
             counts: Counts::default(),
-            needs_probe: AtomicBool::default(),
             arriving: arriving::ArrivalTracker::default(),
         };
-        chunks.recover(disks)?;
+        chunks.recover(disks, after_crash)?;
         Ok(Arc::new(chunks))
+    }
+
+    /// Makes everything durable that was put before the call and is still held: see [`DiskSet::sync`].
+    pub fn sync(&self) -> Result<(), ChunkError> {
+        self.disks.sync()
     }
 
     /// Locks the index. The lock is not reentrant.
@@ -304,21 +299,11 @@ impl Chunks {
 
     /// Returns the number of chunks and hash lists that a record names but that are not held or not yet durable.
     pub fn missing_count(&self) -> u64 {
-        let disks_out = locked(&self.attached).out() as u64;
+        let disks_out = self.disks.count_out() as u64;
         disks_out
             + u64::from(self.is_reconciling())
             + self.counts.health.missing()
             + self.counts.unexpanded.load(Ordering::Relaxed)
-    }
-
-    /// Returns the number of bytes that the held chunks take in extents. Does not wait for a disk.
-    pub fn stored_bytes(&self) -> u64 {
-        self.disks().iter().map(|disk| locked(&disk.layout).live()).sum()
-    }
-
-    /// Returns the part of [`Chunks::stored_bytes`] that is in chunks of more than 64 KiB.
-    pub fn large_bytes(&self) -> u64 {
-        self.disks().iter().map(|disk| locked(&disk.layout).large()).sum()
     }
 
     /// Signals new work for repair.
@@ -331,11 +316,6 @@ impl Chunks {
         &self.lock.collect
     }
 
-    /// Opens the file of an extent. The error is `NotFound` if the extent was freed or compacted, or its disk is out.
-    fn file(&self, extent: u64) -> io::Result<Arc<dyn File>> {
-        self.disk_of(extent)?.file(extent)
-    }
-
     /// Returns the hashes and values of up to `limit` rows of one kind after `after`.
     fn page(&self, kind: u8, after: Option<&Hash>, limit: usize) -> Result<Vec<(Hash, Bytes)>, BackendError> {
         let rows = self.backend.scan(&rows::beyond(kind, after), &rows::end(kind), limit)?;
@@ -344,7 +324,7 @@ impl Chunks {
 
     /// Returns where a chunk is, if it is held.
     fn locate(&self, hash: &Hash) -> Result<Option<record::Location>, BackendError> {
-        Ok(self.location_row(hash)?.filter(|at| self.is_reachable(at)))
+        Ok(self.location_row(hash)?.filter(|at| self.disks.is_reachable(at)))
     }
 
     /// Returns where the index has a chunk, even if that disk is out.

@@ -11,9 +11,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock};
 
 use gossamer_records::limits::{RESERVE_BYTES, WRITE_BEHIND_BYTES};
+use gossamer_world::Files;
 use gossamer_world::files::{Mode, Space};
 
-use super::{Chunks, locked};
+use super::locked;
 
 /// Disk space that the rows in memory may take. With less than this above the reserve, a disk is nearly full.
 const LATE_ROWS_BYTES: u64 = 2 * WRITE_BEHIND_BYTES as u64;
@@ -22,11 +23,13 @@ const RESERVE_BYTES_PER_RECORD: u64 = 2 << 10;
 /// The default reserve grows to at most the disk's size divided by this.
 const MAX_RESERVE_DIVISOR: u64 = 10;
 
-/// The part of the reserve that the catalogue has taken.
+/// The reserve of one disk. Only that of the data folder grows, and pays for the catalogue.
 #[derive(Default)]
-pub(super) struct ReserveUse {
+pub(crate) struct Reserve {
+    configured_bytes: u64,
     dirs: OnceLock<Vec<PathBuf>>,
     fullness: Mutex<Fullness>,
+    /// The part that the catalogue has taken.
     bytes: AtomicU64,
     /// Number of current and old records.
     records: AtomicU64,
@@ -43,39 +46,42 @@ enum Fullness {
     NearlyFull(u64),
 }
 
-impl Chunks {
-    /// Returns the free space in bytes below which uploads are refused, as of the last [`Chunks::space`]. Does not block.
-    pub fn min_free(&self) -> u64 {
-        let ReserveUse { bytes, growth_bytes, .. } = &self.reserve_use;
-        (self.config.reserve_bytes + growth_bytes.load(Ordering::Relaxed))
-            .saturating_sub(bytes.load(Ordering::Relaxed))
+impl Reserve {
+    pub(super) fn new(configured_bytes: u64) -> Self {
+        Reserve { configured_bytes, ..Reserve::default() }
+    }
+
+    /// Returns the free space in bytes below which uploads are refused, as of the last measurement. Does not block.
+    pub(super) fn min_free(&self) -> u64 {
+        (self.configured_bytes + self.growth_bytes.load(Ordering::Relaxed))
+            .saturating_sub(self.bytes.load(Ordering::Relaxed))
     }
 
     /// Lets the default reserve grow with this number of current and old records.
     pub(crate) fn reserve_for(&self, records: u64) {
-        if self.config.reserve_bytes == RESERVE_BYTES {
-            self.reserve_use.records.store(records, Ordering::Relaxed);
+        if self.configured_bytes == RESERVE_BYTES {
+            self.records.store(records, Ordering::Relaxed);
         }
     }
 
     /// Lets the reserve pay for the growth of the files in these folders. Only the first call counts.
     pub(crate) fn charge_to_reserve(&self, dirs: Vec<PathBuf>) {
-        self.reserve_use.dirs.get_or_init(|| dirs);
+        self.dirs.get_or_init(|| dirs);
     }
 
-    /// Renews [`Chunks::min_free`].
-    pub(super) fn measure_reserve(&self, &Space { free, total, .. }: &Space) {
-        let ReserveUse { dirs, fullness, bytes, records, growth_bytes } = &self.reserve_use;
+    /// Renews [`Reserve::min_free`].
+    pub(super) fn measure(&self, files: &dyn Files, &Space { free, total, .. }: &Space) {
+        let Reserve { dirs, fullness, bytes, records, growth_bytes, .. } = self;
         let Some(dirs) = dirs.get() else { return };
         let mut fullness = locked(fullness);
         let for_records = records.load(Ordering::Relaxed).saturating_mul(RESERVE_BYTES_PER_RECORD);
-        let whole = for_records.min(total / MAX_RESERVE_DIVISOR).max(self.config.reserve_bytes);
-        growth_bytes.store(whole - self.config.reserve_bytes, Ordering::Relaxed);
+        let whole = for_records.min(total / MAX_RESERVE_DIVISOR).max(self.configured_bytes);
+        growth_bytes.store(whole - self.configured_bytes, Ordering::Relaxed);
         if free.saturating_sub(whole) >= LATE_ROWS_BYTES {
             *fullness = Fullness::Roomy;
             return bytes.store(0, Ordering::Relaxed);
         }
-        let (size, most) = (self.size_of(dirs), (whole / 2).min(whole.saturating_sub(LATE_ROWS_BYTES)));
+        let (size, most) = (sum_lengths(files, dirs), (whole / 2).min(whole.saturating_sub(LATE_ROWS_BYTES)));
         let before = match *fullness {
             // What the last run has used is not known. A half keeps the room that deleting has made, and leaves some for more deletes.
             Fullness::Unknown => size.saturating_sub(most / 2),
@@ -86,11 +92,17 @@ impl Chunks {
         bytes.store(size.saturating_sub(before).min(most), Ordering::Relaxed);
     }
 
-    /// Skips what it cannot open, because files come and go meanwhile.
-    fn size_of(&self, dirs: &[PathBuf]) -> u64 {
-        dirs.iter()
-            .flat_map(|dir| self.folder.files.list(dir).into_iter().flatten().map(|name| dir.join(name)))
-            .filter_map(|path| self.folder.files.open(&path, Mode::Read).ok()?.len().ok())
-            .sum()
+    /// Returns how many bytes compaction may copy before it gives some back. It may use most of the reserve, because it frees more than it
+    /// takes. The rest stays for log and catalogue.
+    pub(super) fn copy_budget(&self, free: u64) -> u64 {
+        free - (self.configured_bytes / 8).min(free / 2)
     }
+}
+
+/// Skips what it cannot open, because files come and go meanwhile.
+fn sum_lengths(files: &dyn Files, dirs: &[PathBuf]) -> u64 {
+    dirs.iter()
+        .flat_map(|dir| files.list(dir).into_iter().flatten().map(|name| dir.join(name)))
+        .filter_map(|path| files.open(&path, Mode::Read).ok()?.len().ok())
+        .sum()
 }

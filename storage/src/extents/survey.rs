@@ -13,8 +13,7 @@ use super::disk::{Disk, on_disk};
 use super::index::is_damage;
 use super::record::{self, DecodedHeader, EXTENT_HEADER_BYTES, ExtentHeader, FORMAT, Location};
 use super::scan::BLOCK_BYTES;
-use super::space::Pool;
-use super::{ChunkError, Chunks, locked};
+use super::{ChunkError, locked};
 
 /// What is known of a disk before its records are read.
 pub(super) struct Survey {
@@ -39,18 +38,15 @@ impl Survey {
         self.unsynced.iter().try_for_each(|file| file.sync_data())?;
         self.disk.files.sync_dir(&self.disk.dir)
     }
-}
 
-impl Chunks {
-    pub(super) fn survey(
-        &self,
+    pub(super) fn take(
         disk: &Arc<Disk>,
         watermark: Option<(u64, u64)>,
+        after_crash: bool,
     ) -> Result<Survey, ChunkError> {
         let names = disk.files.list(&disk.dir)?;
         let headers = disk.read_headers(&names)?;
         disk.find_inventories(&names)?;
-        let after_crash = self.config.after_crash || !disk.is_folder();
         // Records that the last run wrote but did not sync may be truncated, torn or missing, but only in these extents.
         let durable_below = disk
             .slot
@@ -90,17 +86,6 @@ impl Chunks {
             has_lost_rows: false,
             is_late: false,
         })
-    }
-
-    /// Tries to keep a rebuild of the index from finding a damaged record. Its replacement may go to another disk, and nothing would
-    /// tell which of the two is the later one.
-    pub(super) fn void_damaged(&self, at: &Location) {
-        if self.large_pool() == Pool::Large
-            && let Ok(disk) = self.disk_of(at.extent)
-            && let Err(error) = disk.void(at).and_then(|()| disk.remove_inventory(at.extent))
-        {
-            tracing::debug!(%error, extent = at.extent, "a damaged record stays");
-        }
     }
 }
 

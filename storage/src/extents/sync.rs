@@ -1,15 +1,12 @@
 //! Runs fdatasync once for all concurrent callers, and handles its failure.
 
 use std::collections::BTreeMap;
-use std::io;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
 use gossamer_world::File;
-use gossamer_world::known_bug::{self, KnownBug};
 
 use super::disk::Disk;
-use super::disk_set::DiskMark;
-use super::{ChunkError, Chunks, locked};
+use super::{ChunkError, locked};
 
 /// Number of extents that may wait for a sync. Each is an open file, and all of them are read again after a crash. A large upload
 /// requests a sync only at its end.
@@ -58,47 +55,6 @@ impl SyncTracker {
         let state = locked(&self.state);
         let dirty = state.dirty.first_key_value().map(|(extent, _)| *extent);
         [dirty, state.running].into_iter().flatten().min()
-    }
-}
-
-impl Chunks {
-    /// Makes everything durable that was put before the call and is still held, by fdatasync. A failure is final: a chunk disk is taken
-    /// out, and if it is the data folder, the node stops.
-    pub fn sync(&self) -> Result<(), ChunkError> {
-        self.disks().iter().try_for_each(|disk| self.unless_disk_fails(disk, disk.sync()).map(drop))
-    }
-
-    /// Makes all chunks durable that were held at some time since `mark`. Fails with [`ChunkError::DiskLeft`] if a disk may have taken some
-    /// of them away. Chunks may be confirmed only after this.
-    pub fn sync_since(&self, mark: DiskMark) -> Result<(), ChunkError> {
-        self.sync()?;
-        let is_whole = self.disk_mark() == mark || known_bug::is_back(KnownBug::ConfirmedOnFailedDisk);
-        if is_whole { Ok(()) } else { Err(ChunkError::DiskLeft) }
-    }
-
-    /// Syncs if too many extents are waiting for that.
-    pub(super) fn sync_if_due(&self) -> Result<(), ChunkError> {
-        if self.disks().iter().any(|disk| disk.syncing.is_due()) { self.sync() } else { Ok(()) }
-    }
-
-    /// Syncs the data folder if a full extent of small chunks waits for that. No write asks for it, because the log has them, but a start
-    /// after a kill would check each one.
-    pub(crate) fn sync_small_chunks(&self) -> Result<(), ChunkError> {
-        let Some(first) = self.folder.syncing.first_unsynced() else { return Ok(()) };
-        let is_due = locked(&self.folder.layout)
-            .sealed()
-            .any(|(number, extent)| number >= first && extent.large < extent.live / 2);
-        if is_due { self.folder.sync() } else { Ok(()) }
-    }
-
-    /// Waits until a write or a sync in the data folder has failed. The node must then stop, and the operation is never retried.
-    pub async fn failed(&self) -> io::Error {
-        io::Error::other(self.folder.failed.noted().await)
-    }
-
-    /// Fails if a write or a sync in the data folder has failed before.
-    pub(super) fn check(&self) -> Result<(), ChunkError> {
-        self.folder.check()
     }
 }
 

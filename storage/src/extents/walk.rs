@@ -7,6 +7,7 @@ use gossamer_records::hash::Hash;
 use gossamer_world::File;
 use gossamer_world::files::Mode;
 
+use super::disk_set::DiskSet;
 use super::index::is_damage;
 use super::record::{DecodedHeader, EXTENT_HEADER_BYTES, ExtentHeader, Location};
 use super::scan::Scan;
@@ -60,20 +61,10 @@ struct IndexPage {
 }
 
 impl Chunks {
-    /// Returns the extents from this number on, with their lengths in bytes.
-    pub(crate) fn extents_from(&self, number: u64) -> Vec<(u64, u64)> {
-        let mut extents = Vec::new();
-        for disk in self.disks() {
-            extents.extend(
-                locked(&disk.layout).extents.range(number..).map(|(number, extent)| (*number, extent.end)),
-            );
-        }
-        extents
-    }
-
     /// Starts a listing of an extent's chunks that are in the index.
     pub(crate) fn listing(&self, number: u64) -> Listing {
         let sealed = self
+            .disks
             .disk_of(number)
             .is_ok_and(|disk| locked(&disk.layout).sealed().any(|(extent, _)| extent == number));
         let next = if sealed { ListingCursor::Record(EXTENT_HEADER_BYTES) } else { ListingCursor::Row(None) };
@@ -94,7 +85,7 @@ impl Chunks {
 
     fn list_records(&self, listing: &mut Listing, from: u64) -> Result<u64, ChunkError> {
         let number = listing.number;
-        let scanned = match self.scan_records(number, from, STEP_RECORDS) {
+        let scanned = match scan_records(&self.disks, number, from, STEP_RECORDS) {
             Err(error) if is_damage(&error) => None,
             scanned => scanned?,
         };
@@ -112,8 +103,10 @@ impl Chunks {
         if at_end {
             // The live bytes of a sealed extent only decrease, so everything counted now existed during the scan.
             let counted: u64 = listing.found.iter().map(|(_, at)| at.span()).sum();
-            let live =
-                locked(&self.disk_of(number)?.layout).extents.get(&number).map_or(0, |extent| extent.live);
+            let live = locked(&self.disks.disk_of(number)?.layout)
+                .extents
+                .get(&number)
+                .map_or(0, |extent| extent.live);
             if counted < live {
                 (listing.found, listing.next) = (Vec::new(), ListingCursor::Row(None));
             } else {
@@ -141,41 +134,12 @@ impl Chunks {
     /// Returns the records of an extent. Reads them from the extent, or from the whole index if the extent's header or a part
     /// of it cannot be read.
     pub(super) fn records_of(&self, number: u64) -> Result<Records, ChunkError> {
-        match self.scan_records(number, EXTENT_HEADER_BYTES, usize::MAX) {
+        match scan_records(&self.disks, number, EXTENT_HEADER_BYTES, usize::MAX) {
             Ok(Some((records, _))) => Ok(records),
             Ok(None) => Ok(self.rows_into(number)?),
             Err(error) if is_damage(&error) => Ok(self.rows_into(number)?),
             Err(error) => Err(error.into()),
         }
-    }
-
-    /// Returns at most `count` records from an offset where one begins, and the offset of the next one. `None` if both copies
-    /// of the extent's header are damaged.
-    pub(super) fn scan_records(
-        &self,
-        number: u64,
-        from: u64,
-        count: usize,
-    ) -> io::Result<Option<(Records, u64)>> {
-        let Some((file, header)) = self.open_with_header(number)? else { return Ok(None) };
-        let mut scan = Scan::new(&*file, number, header.nonce, from)?;
-        let mut records = Vec::new();
-        while records.len() < count
-            && let Some(record) = scan.next()?
-        {
-            records.push(record);
-        }
-        Ok(Some((records, scan.at())))
-    }
-
-    /// Opens an extent. `None` if both copies of its header are damaged.
-    pub(super) fn open_with_header(&self, number: u64) -> io::Result<Option<(Arc<dyn File>, ExtentHeader)>> {
-        let disk = self.disk_of(number)?;
-        let file = disk.files.open(&disk.path(number), Mode::Read)?;
-        let mut header = [0; EXTENT_HEADER_BYTES as usize];
-        file.read_exact_at(&mut header, 0)?;
-        let DecodedHeader::Known(header) = ExtentHeader::decode(&header) else { return Ok(None) };
-        Ok(Some((file, header)))
     }
 
     /// Returns all index rows that point into an extent.
@@ -204,4 +168,36 @@ impl Chunks {
         }
         Ok(IndexPage { found, rows, last })
     }
+}
+
+/// Returns at most `count` records from an offset where one begins, and the offset of the next one. `None` if both copies
+/// of the extent's header are damaged.
+pub(super) fn scan_records(
+    disks: &DiskSet,
+    number: u64,
+    from: u64,
+    count: usize,
+) -> io::Result<Option<(Records, u64)>> {
+    let Some((file, header)) = open_with_header(disks, number)? else { return Ok(None) };
+    let mut scan = Scan::new(&*file, number, header.nonce, from)?;
+    let mut records = Vec::new();
+    while records.len() < count
+        && let Some(record) = scan.next()?
+    {
+        records.push(record);
+    }
+    Ok(Some((records, scan.at())))
+}
+
+/// Opens an extent. `None` if both copies of its header are damaged.
+pub(super) fn open_with_header(
+    disks: &DiskSet,
+    number: u64,
+) -> io::Result<Option<(Arc<dyn File>, ExtentHeader)>> {
+    let disk = disks.disk_of(number)?;
+    let file = disk.files.open(&disk.path(number), Mode::Read)?;
+    let mut header = [0; EXTENT_HEADER_BYTES as usize];
+    file.read_exact_at(&mut header, 0)?;
+    let DecodedHeader::Known(header) = ExtentHeader::decode(&header) else { return Ok(None) };
+    Ok(Some((file, header)))
 }

@@ -66,7 +66,7 @@ fn rate(scrub: &Scrub) -> u64 {
 }
 
 fn total(scrub: &Scrub) -> u64 {
-    scrub.chunks.extents_from(0).iter().map(|(_, length)| length).sum()
+    scrub.chunks.disks.extents_from(0).iter().map(|(_, length)| length).sum()
 }
 
 /// Checks that the rows match the maintained digest. This is not done in steps, because a view that stays frozen for long would keep the
@@ -172,11 +172,11 @@ async fn log(scrub: &Scrub, pace: &mut Pace) {
 
 /// Checks every chunk in the extents that exist now.
 async fn extents(scrub: &Scrub, mark: &mut Mark, pace: &mut Pace) -> Result<(), Interruption> {
-    let last = scrub.chunks.extents_from(0).last().map_or(0, |(number, _)| *number);
+    let last = scrub.chunks.disks.extents_from(0).last().map_or(0, |(number, _)| *number);
     let mut kept = Instant::now();
     loop {
         let (number, from) = mark.at.unwrap_or_default();
-        let next = scrub.chunks.extents_from(number).first().copied();
+        let next = scrub.chunks.disks.extents_from(number).first().copied();
         let Some((extent, _)) = next.filter(|(extent, _)| *extent <= last) else { return Ok(()) };
         let from = if extent == number { from } else { 0 };
         let mut list = list(scrub, extent, pace).await?;
@@ -246,7 +246,7 @@ fn reread(scrub: &Scrub, extent: u64, hashes: &[Hash]) -> Result<u64, Interrupti
 fn report_progress(scrub: &Scrub, mark: &Mark) {
     let (number, offset) = mark.at.unwrap_or_default();
     let (mut done, mut total) = (0, 0);
-    for (extent, length) in scrub.chunks.extents_from(0) {
+    for (extent, length) in scrub.chunks.disks.extents_from(0) {
         total += length;
         done += match extent.cmp(&number) {
             std::cmp::Ordering::Less => length,

@@ -121,7 +121,7 @@ fn check_and_drop(node: &Copies, files: &BTreeMap<String, (Hash, u64)>, seed: u6
         "seed {seed}"
     );
 
-    let (stored, counted) = (chunks.stored_bytes(), chunks.surplus_bytes());
+    let (stored, counted) = (chunks.disks.stored_bytes(), chunks.surplus_bytes());
     let dropped = node.begin_drop(None).unwrap().map(|mut round| {
         round.confirmed(1, &[]);
         assert_eq!(node.finish_drop(&round).unwrap(), []);
@@ -129,5 +129,5 @@ fn check_and_drop(node: &Copies, files: &BTreeMap<String, (Hash, u64)>, seed: u6
         node.finish_drop(&round).unwrap()
     });
     assert_eq!(dropped.unwrap_or_default(), surplus, "seed {seed}");
-    assert_eq!((stored - chunks.stored_bytes(), chunks.surplus_bytes()), (counted, 0), "seed {seed}");
+    assert_eq!((stored - chunks.disks.stored_bytes(), chunks.surplus_bytes()), (counted, 0), "seed {seed}");
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use gossamer_cluster_node::storage::extents::{ChunkError, Chunks, Config, Purpose};
+use gossamer_cluster_node::storage::extents::{ChunkError, Chunks, Config, Purpose, take_inventory};
 use gossamer_cluster_node::storage::kv::backend::Backend;
 use gossamer_cluster_node::storage::kv::memory;
 use gossamer_proto::hash::Hash;
@@ -38,7 +38,7 @@ fn original() -> &'static (Image, Vec<(Hash, Bytes)>) {
         }
         chunks.sync().unwrap();
         // Half of the extents are found by their inventories, the others by a scan.
-        (0..2).for_each(|_| assert!(chunks.take_inventory().unwrap()));
+        (0..2).for_each(|_| assert!(take_inventory(&chunks.disks).unwrap()));
         (image(&disk, Path::new(DIR)), contents)
     })
 }

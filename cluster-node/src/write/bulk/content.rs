@@ -51,9 +51,9 @@ impl Content {
         let (content, catalogue, chunks) =
             (self.clone(), context.node.catalogue.clone(), context.node.chunks.clone());
         let secure = move || {
-            let disks = chunks.disk_mark();
+            let disks = chunks.disks.disk_mark();
             let stock = content.pin(&chunks, catalogue.collect_number())?;
-            chunks.sync_since(disks)?;
+            chunks.disks.sync_since(disks)?;
             Ok(stock)
         };
         context.blocking(secure).await

@@ -10,13 +10,14 @@ pub(super) mod reset;
 pub(super) mod share;
 pub(super) mod unreferenced;
 
+use std::collections::BTreeSet;
 use std::io;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, MutexGuard};
 
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
-use gossamer_records::limits::CHUNK_BYTES;
+use gossamer_records::limits::{CHUNK_BYTES, INLINE_BYTES};
 use gossamer_world::detachable::Detached;
 use gossamer_world::files::is_bad_sector;
 
@@ -24,8 +25,9 @@ use self::share::Need;
 use super::append::{AppendedRecord, Layout};
 use super::disk::{Disk, Slot};
 use super::lock::HeldLock;
-use super::record::{self, Location, RECORD_HEADER_BYTES};
+use super::record::{Location, RECORD_HEADER_BYTES};
 use super::rows::{self, Missing};
+use super::small::span_of_all;
 use super::{ChunkError, Chunks, Payload, Purpose, locked};
 use crate::kv::backend::{BackendError, Batch, Row};
 use crate::kv::transaction::Transaction;
@@ -63,7 +65,7 @@ impl Chunks {
         if self.pin(&[hash])?.is_empty() {
             return Ok(());
         }
-        self.sync_if_due()?;
+        self.disks.sync_if_due()?;
         let (disk, at, guard) = loop {
             let (disk, appended) = self.place(&hash, data, purpose)?;
             let guard = self.lock();
@@ -84,11 +86,11 @@ impl Chunks {
 
     /// Returns the location of the chunk's bytes, or `None` if it is not held. Does not read them; the receiver checks the hash.
     pub fn payload(&self, hash: &Hash) -> Result<Option<Payload>, ChunkError> {
-        self.check()?;
+        self.disks.check()?;
         let mut stale = None;
         loop {
             let Some(at) = self.locate(hash)? else { return Ok(None) };
-            match self.file(at.extent) {
+            match self.disks.file(at.extent) {
                 Ok(file) => {
                     let offset = at.offset + RECORD_HEADER_BYTES as u64;
                     return Ok(Some(Payload { file, offset, length: at.length }));
@@ -111,7 +113,7 @@ impl Chunks {
     /// Returns the chunk's bytes like [`Chunks::get_checked`], but reads them from the disk itself, as far as the system allows that.
     pub(crate) fn get_from_disk(&self, hash: &Hash) -> Result<Option<Bytes>, ChunkError> {
         if let Some(at) = self.locate(hash)?
-            && let Ok(file) = self.file(at.extent)
+            && let Ok(file) = self.disks.file(at.extent)
         {
             file.drop_cached(at.offset, at.span());
         }
@@ -128,13 +130,13 @@ impl Chunks {
 
     /// Returns those of `hashes` that are not held. The others are protected until the second Collect from now.
     pub fn pin(&self, hashes: &[Hash]) -> Result<Vec<Hash>, ChunkError> {
-        self.check()?;
+        self.disks.check()?;
         self.lock().pin(hashes)
     }
 
     /// Returns whether the chunk is held now. To keep it, use [`Chunks::pin`].
     pub fn has(&self, hash: &Hash) -> Result<bool, ChunkError> {
-        self.check()?;
+        self.disks.check()?;
         Ok(self.locate(hash)?.is_some())
     }
 
@@ -169,14 +171,14 @@ impl Chunks {
     }
 
     fn read(&self, hash: &Hash, check: bool) -> Result<Option<Bytes>, ChunkError> {
-        self.check()?;
+        self.disks.check()?;
         let mut stale = None;
         loop {
             let Some(at) = self.locate(hash)? else { return Ok(None) };
-            let unreadable = match self.read_record(hash, &at) {
+            let unreadable = match self.disks.read_record(hash, &at) {
                 Ok(Some(data)) if !check || Hash::of(&data) == *hash => return Ok(Some(data)),
                 Ok(Some(_)) => {
-                    self.void_damaged(&at);
+                    self.disks.void_damaged(&at);
                     None
                 }
                 Ok(None) => None,
@@ -186,8 +188,8 @@ impl Chunks {
                     continue;
                 }
                 Err(error) => {
-                    self.disk_of(at.extent).iter().for_each(|disk| disk.check_presence());
-                    if !self.is_reachable(&at) {
+                    self.disks.disk_of(at.extent).iter().for_each(|disk| disk.check_presence());
+                    if !self.disks.is_reachable(&at) {
                         continue;
                     } else if !is_damage(&error) {
                         return Err(error.into());
@@ -202,16 +204,28 @@ impl Chunks {
         }
     }
 
-    /// Returns the payload, or `None` if there is another record or none at this location.
-    pub(in crate::extents) fn read_record(&self, hash: &Hash, at: &Location) -> io::Result<Option<Bytes>> {
-        let file = self.file(at.extent)?;
-        let record = Bytes::from(file.read_new(RECORD_HEADER_BYTES + at.length as usize, at.offset)?);
-        Ok(record::is_record_of(&record, hash, at.length).then(|| record.slice(RECORD_HEADER_BYTES..)))
-    }
-
     /// Returns the number of the last applied Collect, or 0 if there was none.
     pub(crate) fn collect_number(&self) -> u64 {
         self.counts.collect.load(Ordering::Relaxed)
+    }
+
+    /// Stores chunks that were fetched from other nodes and whose hashes the caller has checked, like [`Chunks::put`] does. All small
+    /// chunks share one write and one batch of rows.
+    pub fn put_fetched(&self, chunks: &[(Hash, Bytes)]) -> Result<(), ChunkError> {
+        let is_small = |(_, data): &&(Hash, Bytes)| data.len() <= INLINE_BYTES;
+        let (small, large): (Vec<_>, Vec<_>) = chunks.iter().partition(is_small);
+        large.into_iter().try_for_each(|(hash, data)| self.put(*hash, data, Purpose::Repair))?;
+        let hashes: Vec<Hash> = small.iter().map(|(hash, _)| *hash).collect();
+        let mut absent: BTreeSet<Hash> = self.pin(&hashes)?.into_iter().collect();
+        let absent: Vec<_> =
+            small.iter().filter(|(hash, _)| absent.remove(hash)).map(|(hash, data)| (*hash, data)).collect();
+        if absent.is_empty() {
+            return Ok(());
+        }
+        self.disks.sync_if_due()?;
+        self.claim(span_of_all(&absent), Purpose::Repair)?;
+        let appended = self.disks.folder().append_all(&absent)?;
+        Ok(self.lock().add_fetched(&absent, &appended)?)
     }
 }
 
@@ -250,7 +264,7 @@ impl IndexGuard<'_> {
         absent: &[(Hash, &Bytes)],
         appended: &[AppendedRecord],
     ) -> Result<(), BackendError> {
-        self.note_indexed(&self.index.folder, appended);
+        self.note_indexed(self.index.disks.folder(), appended);
         let (tag, mut batch) =
             (rows::number(self.index.collect_number()), Vec::with_capacity(absent.len() + 1));
         for ((hash, _), AppendedRecord(at)) in absent.iter().zip(appended) {
@@ -259,7 +273,7 @@ impl IndexGuard<'_> {
                 batch.extend(self.rows_of(hash, at, &tag)?);
             }
         }
-        batch.push(self.index.folder.watermark_row());
+        batch.push(self.index.disks.folder().watermark_row());
         self.index.backend.write(batch)
     }
 
@@ -300,7 +314,7 @@ impl IndexGuard<'_> {
         at: &Location,
         now: &Bytes,
     ) -> Result<Batch, BackendError> {
-        self.index.gain(at);
+        self.index.disks.gain(at);
         self.cancel_drop(hash);
         let mut rows = Batch::with_capacity(3);
         rows.push((rows::of(b'L', hash), Some(rows::location(at))));
@@ -333,8 +347,8 @@ impl IndexGuard<'_> {
         for Copied { hash, from, to, .. } in copies {
             if self.index.location_row(hash)? == Some(*from) {
                 batch.push((rows::of(b'L', hash), Some(rows::location(to))));
-                self.index.lose(from);
-                self.index.gain(to);
+                self.index.disks.lose(from);
+                self.index.disks.gain(to);
             }
         }
         batch.extend(
@@ -404,7 +418,7 @@ impl IndexGuard<'_> {
     /// Returns where a chunk is held. If its disk is out, marks it as missing now.
     pub(in crate::extents) fn locate_or_forget(&self, hash: &Hash) -> Result<Option<Location>, BackendError> {
         match self.index.location_row(hash)? {
-            Some(at) if !self.index.is_reachable(&at) => {
+            Some(at) if !self.index.disks.is_reachable(&at) => {
                 self.forget_record(hash, &at, Loss::Crash).map(|()| None)
             }
             held => Ok(held),
@@ -438,15 +452,19 @@ impl IndexGuard<'_> {
         if loss == Loss::Disk {
             self.index.counts.health.found_bad(wanted);
         }
-        self.index.lose(at);
+        self.index.disks.lose(at);
         self.held.wake_repair();
         Ok(())
     }
 
     /// Takes a chunk disk out if it holds nothing, and returns whether it did. A write that is under way goes to another one.
     pub(crate) fn release_if_empty(self, slot: Slot) -> bool {
-        let empty =
-            self.index.disk_of(slot.extent(0)).ok().filter(|disk| locked(&disk.layout).extents.is_empty());
+        let empty = self
+            .index
+            .disks
+            .disk_of(slot.extent(0))
+            .ok()
+            .filter(|disk| locked(&disk.layout).extents.is_empty());
         empty
             .and_then(|disk| disk.detachable.as_ref().map(|files| files.detach(Detached::Released)))
             .is_some()

@@ -25,15 +25,20 @@ use crate::kv::backend::{BackendError, Batch};
 const PAGE_ROWS: usize = 1024;
 
 impl Chunks {
-    pub(in crate::extents) fn recover(&self, disks: &[ChunkDisk]) -> Result<(), ChunkError> {
-        self.folder.files.create_dir_durably(&self.folder.dir)?;
+    pub(in crate::extents) fn recover(
+        &self,
+        disks: &[ChunkDisk],
+        after_crash: bool,
+    ) -> Result<(), ChunkError> {
+        self.disks.folder().files.create_dir_durably(&self.disks.folder().dir)?;
         let watermark = self.watermark(Slot::FOLDER)?;
-        let (mut surveys, mut unknown) = (vec![self.survey(&self.folder, watermark)?], Vec::new());
+        let (mut surveys, mut unknown) =
+            (vec![Survey::take(self.disks.folder(), watermark, after_crash)?], Vec::new());
         let stamps = self.take_stamps()?;
         for new in disks {
             if stamps.get(&rows::stamp_key(new.slot)) == Some(&rows::number(new.last_stamp)) {
-                let disk = self.insert(new);
-                surveys.extend(self.unless_disk_fails(&disk, self.survey(&disk, self.watermark(new.slot)?))?);
+                let disk = self.disks.insert(new);
+                surveys.extend(disk.absorb_failure(Survey::take(&disk, self.watermark(new.slot)?, true))?);
             } else {
                 unknown.push(new);
             }
@@ -43,7 +48,7 @@ impl Chunks {
             surveys.iter_mut().for_each(|survey| survey.has_lost_rows = true);
         }
         for survey in &surveys {
-            if self.unless_disk_fails(&survey.disk, self.index_disk(survey))?.is_some()
+            if survey.disk.absorb_failure(self.index_disk(survey))?.is_some()
                 && let Some(new) = disks.iter().find(|new| new.slot == survey.disk.slot)
             {
                 self.begin_use(&survey.disk, new.stamp)?;
@@ -53,7 +58,7 @@ impl Chunks {
         self.backend.flush()?;
         self.count_rows()?;
         if watermark.is_none() && self.referenced(None, 1)?.is_empty() {
-            let all = self.stored_bytes();
+            let all = self.disks.stored_bytes();
             locked(&self.unreferenced).set(all);
         } else {
             self.count_unreferenced()?;
@@ -63,16 +68,16 @@ impl Chunks {
     }
 
     /// Adds the chunks of a disk of which the index has no row.
-    pub(in crate::extents) fn recover_new(&self, disk: &Arc<Disk>, stamp: u64) -> Result<(), ChunkError> {
-        let survey = Survey { is_late: true, ..self.survey(disk, None)? };
+    fn recover_new(&self, disk: &Arc<Disk>, stamp: u64) -> Result<(), ChunkError> {
+        let survey = Survey { is_late: true, ..Survey::take(disk, None, true)? };
         // A chunk may be confirmed as soon as it has a row.
         survey.sync()?;
-        let mark = self.disk_mark();
+        let mark = self.disks.disk_mark();
         self.index_disk(&survey)?;
         // Its records of chunks that another disk has are dead from now on, so those must be durable there.
-        if self.sync_since(mark).is_err() {
+        if self.disks.sync_since(mark).is_err() {
             disk.fail(&io::ErrorKind::NotFound.into());
-            return self.check();
+            return self.disks.check();
         }
         Ok(self.begin_use(disk, stamp)?)
     }
@@ -161,8 +166,7 @@ impl Chunks {
                     at.extent < survey.doubtful || survey.synced.contains(&at.extent) || survey.disk.is_out();
                 // The rows of a disk that fails here are removed later.
                 if within
-                    && (is_trusted
-                        || self.unless_disk_fails(&survey.disk, self.is_whole(&hash, &at))? != Some(false))
+                    && (is_trusted || survey.disk.absorb_failure(self.is_whole(&hash, &at))? != Some(false))
                 {
                     continue;
                 }
@@ -229,7 +233,7 @@ impl Chunks {
 
     /// Returns whether the record contains the chunk undamaged. False if it cannot be read.
     fn is_whole(&self, hash: &Hash, at: &Location) -> Result<bool, ChunkError> {
-        match self.read_record(hash, at) {
+        match self.disks.read_record(hash, at) {
             Ok(read) => Ok(read.is_some_and(|data| Hash::of(&data) == *hash)),
             Err(error) if is_damage(&error) => Ok(false),
             Err(error) => Err(error.into()),
@@ -249,7 +253,7 @@ impl Chunks {
             let before = guard.locate_or_forget(&hash)?;
             match before {
                 Some(before) if Slot::of(before.extent) != survey.disk.slot => continue,
-                Some(before) => self.lose(&before),
+                Some(before) => self.disks.lose(&before),
                 None if survey.is_late => {
                     batch.extend(guard.rows_of(&hash, &at, &tag)?);
                     continue;
@@ -260,7 +264,7 @@ impl Chunks {
             if !self.is_referenced(&hash)? {
                 batch.push((rows::of(b'U', &hash), Some(tag.clone())));
             }
-            self.gain(&at);
+            self.disks.gain(&at);
         }
         Ok(self.backend.write(batch)?)
     }
@@ -312,6 +316,37 @@ impl Chunks {
         self.counts.unexpanded.store(unexpanded, Ordering::Relaxed);
         let collect = self.backend.get(&rows::COLLECT_KEY)?.map_or(Ok(0), |row| rows::read_number(&row))?;
         self.counts.collect.store(collect, Ordering::Relaxed);
+        Ok(())
+    }
+
+    /// Adds a disk and its chunks, which are checked as after a crash. If the disk fails meanwhile, it is out when this returns.
+    pub(crate) fn attach(&self, new: &ChunkDisk) -> Result<(), ChunkError> {
+        self.forget_disks()?;
+        let disk = self.disks.insert(new);
+        disk.absorb_failure(self.recover_new(&disk, new.stamp)).map(drop)
+    }
+
+    /// Removes the rows of all disks that are out. Their chunks are then missing, and are fetched again.
+    pub(crate) fn forget_disks(&self) -> Result<(), ChunkError> {
+        for disk in self.disks.out() {
+            self.backend.write(vec![(rows::stamp_key(disk.slot), None)])?;
+            let mut after = None;
+            loop {
+                let guard = self.lock();
+                let page = self.page(b'L', after.as_ref(), PAGE_ROWS)?;
+                for (hash, value) in &page {
+                    let at = rows::read_location(value)?;
+                    if Slot::of(at.extent) == disk.slot {
+                        guard.forget_record(hash, &at, Loss::Crash)?;
+                    }
+                }
+                drop(guard);
+                let Some((last, _)) = page.get(PAGE_ROWS - 1) else { break };
+                after = Some(*last);
+                yield_lock();
+            }
+            self.disks.remove(disk.slot);
+        }
         Ok(())
     }
 }

@@ -15,6 +15,7 @@ use super::IndexGuard;
 use super::share::Need;
 use crate::extents::append::AppendedRecord;
 use crate::extents::rows::{self, ListProgress, Missing};
+use crate::extents::small::span_of_all;
 use crate::extents::{ChunkError, Chunks, Owner, Purpose, locked};
 use crate::kv::backend::BackendError;
 use crate::kv::transaction::Transaction;
@@ -86,7 +87,7 @@ impl Chunks {
 
 impl LockedIndex for IndexGuard<'_> {
     fn put(&self, txn: &mut Transaction<'_>, chunks: &[(Hash, Bytes)]) -> Result<(), ChunkError> {
-        self.index.check()?;
+        self.index.disks.check()?;
         let tag = rows::number(self.index.collect_number());
         let mut batch = Vec::with_capacity(2 * chunks.len() + 1);
         let (mut absent, mut seen) = (Vec::with_capacity(chunks.len()), BTreeSet::new());
@@ -97,12 +98,15 @@ impl LockedIndex for IndexGuard<'_> {
             }
         }
         if !absent.is_empty() {
-            let appended = self.index.append_all(&absent, Purpose::Apply)?;
-            self.note_indexed(&self.index.folder, &appended);
+            let folder = self.index.disks.folder();
+            // Only counts the bytes, because this purpose is never refused.
+            let _ = folder.space.try_claim(span_of_all(&absent), Purpose::Apply)?;
+            let appended = folder.append_all(&absent)?;
+            self.note_indexed(folder, &appended);
             for ((hash, _), AppendedRecord(at)) in absent.iter().zip(&appended) {
                 batch.extend(self.rows_of(hash, at, &tag)?);
             }
-            batch.push(self.index.folder.watermark_row());
+            batch.push(folder.watermark_row());
         }
         batch.into_iter().for_each(|(key, value)| txn.write(key, value));
         Ok(())

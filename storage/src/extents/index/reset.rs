@@ -28,7 +28,7 @@ impl Chunks {
             let tag = rows::number(self.collect_number());
             let page = self.page(b'L', after.as_ref(), PAGE_ROWS)?;
             let Some((last, _)) = page.last() else {
-                let all = self.stored_bytes();
+                let all = self.disks.stored_bytes();
                 locked(&self.unreferenced).set(all);
                 return Ok(());
             };

@@ -12,25 +12,16 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
-use gossamer_records::limits::{CHUNK_BYTES, INLINE_BYTES};
+use gossamer_records::limits::INLINE_BYTES;
 use gossamer_world::files::Space;
 
+use super::account::TooFull;
 use super::append::AppendedRecord;
 use super::disk::Disk;
+use super::disk_set::{MIN_ROOM_BYTES, Pool};
 use super::record::Location;
+use super::reserve::Reserve;
 use super::{ChunkError, Chunks, Purpose, locked};
-
-/// Less room than this is of no use for large chunks: one chunk and its header.
-pub(in crate::extents) const MIN_ROOM_BYTES: u64 = CHUNK_BYTES as u64 + 4096;
-
-/// Disks whose space is judged together.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::extents) enum Pool {
-    /// The data folder. A machine without chunk disks has no other pool.
-    Folder,
-    /// All disks that take large chunks, which may include the data folder.
-    Large,
-}
 
 impl Chunks {
     /// Asks for the space that limits uploads, and renews [`Chunks::min_free`]. It is that of all disks for large chunks together,
@@ -41,57 +32,17 @@ impl Chunks {
 
     /// Asks for the space of the data folder, and renews [`Chunks::min_free`].
     pub(crate) fn folder_space(&self) -> io::Result<Space> {
-        self.measure(&self.folder)
+        self.disks.folder().space.measure()
     }
 
     pub(in crate::extents) fn limiting_space(&self) -> io::Result<(Pool, Space)> {
         let folder = self.folder_space()?;
-        if self.large_pool() == Pool::Folder || folder.free.saturating_sub(self.min_free()) < MIN_ROOM_BYTES {
+        if self.disks.large_pool() == Pool::Folder
+            || folder.free.saturating_sub(self.min_free()) < MIN_ROOM_BYTES
+        {
             return Ok((Pool::Folder, folder));
         }
-        Ok((Pool::Large, Space { lacks_inodes: folder.lacks_inodes, ..self.space_of(Pool::Large)? }))
-    }
-
-    /// Returns the space of a pool as if it were one disk with the reserve [`Chunks::min_free`].
-    pub(in crate::extents) fn space_of(&self, pool: Pool) -> io::Result<Space> {
-        if pool == Pool::Folder {
-            return self.folder_space();
-        }
-        let (mut room, mut size) = (0u64, 0u64);
-        for disk in self.members(pool) {
-            // A disk that does not tell its space takes nothing.
-            let (space, reserve) = (self.measure(&disk).unwrap_or_default(), self.reserve_of(&disk));
-            if space.free.saturating_sub(reserve) >= MIN_ROOM_BYTES && !disk.space.is_refusing() {
-                room = room.saturating_add(space.free - reserve);
-            }
-            size = size.saturating_add(space.total.saturating_sub(reserve));
-        }
-        let reserve = self.min_free();
-        Ok(Space {
-            free: room.saturating_add(reserve),
-            total: size.saturating_add(reserve),
-            lacks_inodes: false,
-        })
-    }
-
-    /// Returns the pool to which large chunks go.
-    pub(in crate::extents) fn large_pool(&self) -> Pool {
-        if self.folder.takes_large() && locked(&self.attached).is_empty() {
-            Pool::Folder
-        } else {
-            Pool::Large
-        }
-    }
-
-    pub(in crate::extents) fn members(&self, pool: Pool) -> Vec<Arc<Disk>> {
-        let mut disks = self.disks();
-        disks.retain(|disk| self.pools_of(disk).any(|its| its == pool));
-        disks
-    }
-
-    pub(in crate::extents) fn pools_of(&self, disk: &Disk) -> impl Iterator<Item = Pool> + use<> {
-        let large = (disk.takes_large() && self.large_pool() == Pool::Large).then_some(Pool::Large);
-        disk.is_folder().then_some(Pool::Folder).into_iter().chain(large)
+        Ok((Pool::Large, Space { lacks_inodes: folder.lacks_inodes, ..self.disks.space_of(Pool::Large)? }))
     }
 
     /// Writes a record to a disk that takes it. The caller then writes its index row and calls [`Disk::indexed`].
@@ -102,33 +53,85 @@ impl Chunks {
         purpose: Purpose,
     ) -> Result<(Arc<Disk>, AppendedRecord), ChunkError> {
         let span = Location::span_of(data.len());
-        if data.len() > INLINE_BYTES && self.large_pool() == Pool::Large {
+        if data.len() > INLINE_BYTES && self.disks.large_pool() == Pool::Large {
             for disk in self.candidates(span) {
-                if !self.try_claim(&disk, span, purpose).is_ok_and(|claimed| claimed.is_ok()) {
+                if !disk.space.try_claim(span, purpose).is_ok_and(|claimed| claimed.is_ok()) {
                     continue;
                 }
                 *locked(&self.filling) = disk.slot;
-                match self.append(&disk, hash, data) {
+                match disk.append(hash, data) {
                     Err(error) if disk.is_out() || error.is_lack_of_room() => disk.space.note_refusal(),
                     appended => return Ok((disk, appended?)),
                 }
             }
             if purpose != Purpose::Apply {
-                return Err(self.refusal(Pool::Large, self.space_of(Pool::Large)?.free, span));
+                return Err(self.refusal(Pool::Large, self.disks.space_of(Pool::Large)?.free, span));
             }
         }
         self.claim(span, purpose)?;
-        Ok((self.folder.clone(), self.append(&self.folder, hash, data)?))
+        Ok((self.disks.folder().clone(), self.disks.folder().append(hash, data)?))
     }
 
     /// Returns the disks for a large record of `span` bytes, the best first.
     fn candidates(&self, span: u64) -> Vec<Arc<Disk>> {
-        let (mut disks, filling) = (self.members(Pool::Large), *locked(&self.filling));
+        let (mut disks, filling) = (self.disks.members(Pool::Large), *locked(&self.filling));
         disks.retain(|disk| !disk.space.is_refusing());
         disks.sort_by_cached_key(|disk| {
             let goes_on = disk.slot == filling && disk.has_extent_for(span);
-            Reverse((goes_on, self.recent_room(disk).unwrap_or(0)))
+            Reverse((goes_on, disk.space.recent_room().unwrap_or(0)))
         });
         disks
+    }
+
+    /// Returns the free space in bytes below which uploads are refused, as of the last measurement. Does not block.
+    pub fn min_free(&self) -> u64 {
+        self.reserve().min_free()
+    }
+
+    /// Returns the reserve of the data folder.
+    pub(crate) fn reserve(&self) -> &Reserve {
+        &self.disks.folder().space.reserve
+    }
+
+    /// Returns an error if small files of this size would be refused.
+    pub fn has_room(&self, bytes: u64) -> Result<(), ChunkError> {
+        self.claim(bytes, Purpose::Upload)
+    }
+
+    /// Claims the room for an upload without blocking. False if [`Chunks::has_room`] has to decide.
+    pub fn has_room_now(&self, bytes: u64) -> bool {
+        self.disks.folder().space.claim_now(bytes)
+    }
+
+    /// Returns an error if the disks have no room for `bytes` of large chunks right now. Claims nothing.
+    pub fn would_fit(&self, bytes: u64) -> Result<(), ChunkError> {
+        let pool = self.disks.large_pool();
+        let free = self.disks.space_of(pool)?.free;
+        if free.saturating_sub(self.min_free()) >= bytes {
+            Ok(())
+        } else {
+            Err(self.refusal(pool, free, bytes))
+        }
+    }
+
+    /// Asks the data folder for the free space above the reserve, in bytes.
+    pub(crate) fn room(&self) -> io::Result<u64> {
+        Ok(self.folder_space()?.free.saturating_sub(self.min_free()))
+    }
+
+    /// Returns the free space of a moment ago in bytes, without blocking. `None` if the disks have to be asked first, or another
+    /// thread is asking right now.
+    pub fn free_now(&self) -> Option<u64> {
+        let free = self.disks.folder().space.free_now()?;
+        (self.disks.large_pool() == Pool::Folder).then_some(free)
+    }
+
+    /// Reserves `bytes` in the data folder. Fails if that would touch the reserve and the purpose may not use it.
+    pub(in crate::extents) fn claim(&self, bytes: u64, purpose: Purpose) -> Result<(), ChunkError> {
+        self.disks
+            .folder()
+            .space
+            .try_claim(bytes, purpose)?
+            .map_err(|TooFull { free }| self.refusal(Pool::Folder, free, bytes))
     }
 }

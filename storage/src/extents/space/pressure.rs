@@ -14,9 +14,9 @@ use std::time::Duration;
 use gossamer_records::limits::RESERVE_BYTES;
 use tokio::time::Instant;
 
-use super::Pool;
 use crate::extents::append::Extent;
 use crate::extents::disk::Disk;
+use crate::extents::disk_set::Pool;
 use crate::extents::{ChunkError, Chunks, Remedy, locked};
 use crate::trim_log::LogSurplus;
 
@@ -114,7 +114,7 @@ impl Chunks {
     /// Returns the space that is to return. Does not block.
     pub fn outlook(&self) -> Outlook {
         let folder = self.pressure(Pool::Folder).outlook;
-        let large = self.pressure(self.large_pool()).outlook;
+        let large = self.pressure(self.disks.large_pool()).outlook;
         Outlook {
             freeing_bytes: folder.freeing_bytes.max(large.freeing_bytes),
             uploading_bytes: folder.uploading_bytes.max(large.uploading_bytes),
@@ -154,7 +154,7 @@ impl Chunks {
         } else if lacking <= coming + releasable + uploading {
             ChunkError::FilledByUploads { free, reserve, uploading }
         } else {
-            let remedy = if self.members(pool).is_empty() {
+            let remedy = if self.disks.members(pool).is_empty() {
                 Remedy::AddDisk
             } else if lacking <= coming + stored {
                 Remedy::for_stored(&retained)
@@ -187,11 +187,11 @@ impl Chunks {
 
     /// Renews the [`Outlook`], and returns the disks that take chunks, the most urgent first.
     pub(in crate::extents) fn review_disks(&self) -> io::Result<Vec<(Arc<Disk>, Urgency)>> {
-        let (mut pools, mut disks) = (vec![Pool::Folder, self.large_pool()], Vec::new());
+        let (mut pools, mut disks) = (vec![Pool::Folder, self.disks.large_pool()], Vec::new());
         pools.dedup();
         for pool in pools {
-            let urgency = self.review_pool(pool, self.space_of(pool)?.free);
-            disks.extend(self.members(pool).into_iter().map(|disk| (disk, urgency)));
+            let urgency = self.review_pool(pool, self.disks.space_of(pool)?.free);
+            disks.extend(self.disks.members(pool).into_iter().map(|disk| (disk, urgency)));
         }
         disks.sort_by_key(|(_, urgency)| std::cmp::Reverse(*urgency));
         Ok(disks)
@@ -235,12 +235,6 @@ impl Chunks {
         }
     }
 
-    /// Returns how many bytes compaction may copy before it gives some back. It may use most of the reserve, because it frees more than it
-    /// takes. The rest stays for log and catalogue.
-    pub(in crate::extents) fn copy_budget(&self, free: u64) -> u64 {
-        free - (self.config.reserve_bytes / 8).min(free / 2)
-    }
-
     fn reclaimable(&self, pool: Pool) -> Reclaimable {
         // Bytes move from unreferenced to dead to removed, and are read in that order, so that none is missed on its way.
         let unreferenced = locked(&self.unreferenced);
@@ -248,8 +242,8 @@ impl Chunks {
         drop(unreferenced);
         let is_known = self.knows_references();
         let (copied, mut dead, mut live) = (self.pressure(pool).copied_bytes, 0, 0);
-        for disk in self.members(pool) {
-            let budget = self.copy_budget(disk.space.last_free() + copied);
+        for disk in self.disks.members(pool) {
+            let budget = disk.space.reserve.copy_budget(disk.space.last_free() + copied);
             let layout = locked(&disk.layout);
             let movable = layout.extents.values().filter(|extent| extent.blocked_by <= budget);
             dead += movable.map(Extent::dead).sum::<u64>();

@@ -12,8 +12,8 @@ use gossamer_records::v1;
 use gossamer_world::files::Space;
 use tokio::time::Instant;
 
-use super::{MIN_ROOM_BYTES, Pool};
 use crate::catalogue::Catalogue;
+use crate::extents::disk_set::{MIN_ROOM_BYTES, Pool};
 use crate::extents::{ChunkError, Chunks, locked};
 
 /// How long a refused write counts as waiting. Clients ask again much sooner.
@@ -144,7 +144,7 @@ impl Chunks {
         } else if self.knows_references() && !self.is_dereferencing()? {
             let waiting = locked(&self.undo).waiting();
             let (pool, Space { free, .. }) = match waiting {
-                Some((_, pool)) => (pool, self.space_of(pool)?),
+                Some((_, pool)) => (pool, self.disks.space_of(pool)?),
                 None => self.limiting_space()?,
             };
             let coming = self.coming(pool, free);

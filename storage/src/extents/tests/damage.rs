@@ -148,7 +148,7 @@ fn compaction_needs_no_extent_header() {
     fixture.damage(b"GOSSEXT");
     (1..=2).for_each(|number| fixture.collect(&chunks, number));
     assert!(before[..before.len() - 1].iter().all(|path| !path.exists()), "all sealed ones were sparse");
-    assert_eq!(chunks.stored_bytes(), 6 * 352);
+    assert_eq!(chunks.disks.stored_bytes(), 6 * 352);
     assert!(kept.iter().all(|hash| chunks.get_checked(hash).unwrap().is_some()));
 }
 
@@ -169,7 +169,7 @@ fn compaction_ends_without_a_chunk() {
             fixture.damage(hashes[1].as_bytes());
         }
         (1..=2).for_each(|number| fixture.collect(&chunks, number));
-        assert_eq!((first.exists(), chunks.stored_bytes()), (false, 352));
+        assert_eq!((first.exists(), chunks.disks.stored_bytes()), (false, 352));
         let known: &[Hash] = if is_row_lost { &[] } else { &hashes[1..2] };
         assert_eq!(chunks.missing(None, 9).unwrap(), known);
         assert!(chunks.get_checked(&hashes[0]).unwrap().is_some());
@@ -192,7 +192,7 @@ fn after_a_crash_the_index_is_not_believed() {
     let chunks = fixture.open_after(true);
     assert_eq!(chunks.pin(&hashes).unwrap(), lost);
     assert_eq!(chunks.missing_count(), 2);
-    assert_eq!(chunks.stored_bytes(), 28 * 352);
+    assert_eq!(chunks.disks.stored_bytes(), 28 * 352);
     assert!(hashes[1..29].iter().all(|hash| chunks.get_checked(hash).unwrap().is_some()));
     // The header of the last chunk was voided, so a rebuild does not take it for a chunk.
     drop(chunks);
@@ -344,12 +344,12 @@ fn a_mended_chunk_stays_mended() {
     let chunks = fixture.open();
     assert!(matches!(chunks.get_checked(&hash), Err(ChunkError::Corrupt(_))));
     put(&chunks, 1, 300);
-    let stored = chunks.stored_bytes();
+    let stored = chunks.disks.stored_bytes();
     drop(chunks);
     fixture.lose_index();
     let chunks = fixture.open();
     assert!(chunks.get_checked(&hash).unwrap().is_some());
-    assert_eq!(chunks.stored_bytes(), stored, "a record that another one replaced is not counted");
+    assert_eq!(chunks.disks.stored_bytes(), stored, "a record that another one replaced is not counted");
 }
 
 /// An extent with a newer format is refused, not overwritten.

@@ -1,14 +1,15 @@
 //! Starts after a power loss, with inventories that are right, damaged or outdated.
 
 use super::*;
+use crate::extents::take_inventory;
 
 /// Stores 300 chunks in ten extents with a single sync at the end, as one upload does.
 fn stored(fixture: &Fixture, first_seed: u64) -> Vec<Hash> {
     let chunks = fixture.open();
     let hashes = (first_seed..first_seed + 300).map(|seed| put(&chunks, seed, 80)).collect();
-    assert!(!chunks.take_inventory().unwrap(), "nothing is durable yet");
+    assert!(!take_inventory(&chunks.disks).unwrap(), "nothing is durable yet");
     chunks.sync().unwrap();
-    while chunks.take_inventory().unwrap() {}
+    while take_inventory(&chunks.disks).unwrap() {}
     hashes
 }
 
@@ -18,9 +19,9 @@ fn reads_to_find(fixture: &Fixture, hashes: &[Hash]) -> u64 {
     fixture.faults.reads.store(0, Ordering::Relaxed);
     let chunks = fixture.open_after(true);
     let reads = fixture.faults.reads.load(Ordering::Relaxed);
-    assert_eq!(chunks.stored_bytes(), hashes.len() as u64 * 128);
+    assert_eq!(chunks.disks.stored_bytes(), hashes.len() as u64 * 128);
     assert!(hashes.iter().all(|hash| chunks.get_checked(hash).unwrap().is_some()));
-    while chunks.take_inventory().unwrap() {}
+    while take_inventory(&chunks.disks).unwrap() {}
     reads
 }
 

@@ -33,7 +33,7 @@ fn lists_are_expanded_when_they_come_and_taken_back() {
     chunks.expand().unwrap();
     assert_eq!(chunks.missing_count(), 0);
     (10..=11).for_each(|number| fixture.collect(&chunks, number));
-    assert_eq!(chunks.stored_bytes(), 0);
+    assert_eq!(chunks.disks.stored_bytes(), 0);
     assert!(chunks.referenced(None, 9).unwrap().is_empty());
 }
 

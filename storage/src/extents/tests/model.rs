@@ -151,7 +151,7 @@ fn random_work_loses_nothing_and_frees_the_rest() {
         }
         chunks.tag_deferred(None, usize::MAX).unwrap();
         (1..=2).for_each(|more| fixture.collect(&chunks, model.collect + more));
-        assert_eq!((chunks.stored_bytes(), chunks.missing_count()), (0, 0), "seed {seed}");
+        assert_eq!((chunks.disks.stored_bytes(), chunks.missing_count()), (0, 0), "seed {seed}");
         assert!(fixture.extents().len() <= 1, "seed {seed}");
     }
 }
@@ -174,9 +174,9 @@ fn puts_run_side_by_side() {
             });
         }
     });
-    assert_eq!(chunks.stored_bytes(), 200 * 304);
+    assert_eq!(chunks.disks.stored_bytes(), 200 * 304);
     fixture.lose_index();
-    assert_eq!(fixture.open().stored_bytes(), 200 * 304);
+    assert_eq!(fixture.open().disks.stored_bytes(), 200 * 304);
 }
 
 /// Large chunks reserve ranges between small ones that are written together. Neither overwrites the other.
@@ -190,7 +190,7 @@ fn small_ones_between_large_ones() {
             // Appends without the index lock, which would almost always keep the two apart.
             let append = |seed| {
                 let (hash, data) = chunk(seed, 300);
-                (hash, chunks.append(&chunks.folder, &hash, &data).unwrap().0)
+                (hash, chunks.disks.folder().append(&hash, &data).unwrap().0)
             };
             (0..3000).map(append).collect::<Vec<_>>()
         });
@@ -204,7 +204,7 @@ fn small_ones_between_large_ones() {
         assert_eq!(chunks.get_checked(&hash).unwrap(), Some(data));
     }
     for (hash, at) in large {
-        let read = chunks.read_record(&hash, &at).unwrap();
+        let read = chunks.disks.read_record(&hash, &at).unwrap();
         assert!(read.is_some_and(|data| Hash::of(&data) == hash), "{at:?} was written over");
     }
 }

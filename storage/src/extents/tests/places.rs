@@ -19,7 +19,7 @@ fn payloads() {
     let payload = chunks.payload(&hash).unwrap().unwrap();
     assert_eq!(payload.file.read_new(payload.length as usize, payload.offset).unwrap(), data);
     assert!(chunks.payload(&Hash::of(b"another")).unwrap().is_none());
-    assert!(chunks.folder.handles.get(1).is_some(), "it stays open for the next read");
+    assert!(chunks.disks.folder().handles.get(1).is_some(), "it stays open for the next read");
     // This start indexes nothing, and so opens no extent.
     let chunks = fixture.open();
     std::fs::remove_file(&fixture.extents()[0]).unwrap();
@@ -109,11 +109,11 @@ fn freed_in_steps() {
     while let Some(last) = chunks.free_some(after, 10).unwrap() {
         (after, steps) = (Some(last), steps + 1);
     }
-    assert_eq!((steps, chunks.stored_bytes()), (4, 496));
+    assert_eq!((steps, chunks.disks.stored_bytes()), (4, 496));
     assert_eq!([8192, 1, 1].map(|most| chunks.unlink_some(most).unwrap()), [8192, 4096, 0]);
     assert_eq!(fixture.extents().len(), 2);
-    assert!([1, 3, 4].iter().all(|extent| chunks.folder.handles.get(*extent).is_none()));
-    assert_eq!(chunks.folder.syncing.first_unsynced(), Some(2));
+    assert!([1, 3, 4].iter().all(|extent| chunks.disks.folder().handles.get(*extent).is_none()));
+    assert_eq!(chunks.disks.folder().syncing.first_unsynced(), Some(2));
 }
 
 /// An extent of which exactly half is live stays: copying it would take as much space as it frees, and two of them may not fit into one.
@@ -136,7 +136,7 @@ fn half_full_extents_stay() {
     let (before, chunks) = (fixture.extents(), fixture.open());
     chunks.lock().replayed();
     (1..=2).for_each(|number| fixture.collect(&chunks, number));
-    assert_eq!((fixture.extents(), chunks.stored_bytes()), (before, 480));
+    assert_eq!((fixture.extents(), chunks.disks.stored_bytes()), (before, 480));
 }
 
 /// Extents that restarts left short are merged. A single short extent stays, and so do full extents, because copying them would free
@@ -202,7 +202,7 @@ fn synced_in_between() {
     for seed in 0..200 {
         put(&chunks, seed, 448);
     }
-    assert_eq!(chunks.folder.syncing.first_unsynced(), Some(16));
+    assert_eq!(chunks.disks.folder().syncing.first_unsynced(), Some(16));
 }
 
 /// All chunks of a large upload except the last are being written to the disk before anybody waits for a sync. Small chunks that arrive

@@ -7,6 +7,7 @@ use gossamer_world::memory::Memory as MemoryDisk;
 use super::super::{ChunkError, Remedy};
 use super::*;
 use crate::collect::sweep;
+use crate::extents::take_inventory;
 
 const KIB: u64 = 1 << 10;
 const MIB: u64 = 1 << 20;
@@ -97,7 +98,7 @@ async fn the_reserve_pays_for_the_catalogue() {
     let mut full = Full::new(256 * KIB, reserve_bytes, MIB, KIB);
     full.disk.create_dir_all(Path::new("/rows")).unwrap();
     let rows = full.disk.open(Path::new("/rows/db"), Mode::Create).unwrap();
-    full.chunks.charge_to_reserve(vec!["/rows".into()]);
+    full.chunks.reserve().charge_to_reserve(vec!["/rows".into()]);
     let wanted = full.delete(3) * KIB * 9 / 10;
     rows.set_len(40 * MIB).unwrap();
     assert!(matches!(full.chunks.would_fit(wanted), Err(ChunkError::Freeing { .. })));
@@ -105,7 +106,7 @@ async fn the_reserve_pays_for_the_catalogue() {
     full.chunks.would_fit(wanted).unwrap();
 
     let chunks = full.fixture.open_with(Config::new(reserve_bytes, false));
-    chunks.charge_to_reserve(vec!["/rows".into()]);
+    chunks.reserve().charge_to_reserve(vec!["/rows".into()]);
     chunks.would_fit(wanted).unwrap();
     rows.set_len(300 * MIB).unwrap();
     assert_eq!((chunks.room().unwrap(), chunks.min_free()), (0, reserve_bytes / 2));
@@ -169,7 +170,7 @@ async fn no_power_loss_costs_a_chunk() {
     {
         for sync in 1..100 {
             let mut full = Full::new(extent, reserve, room, chunk);
-            while full.chunks.take_inventory().unwrap() {}
+            while take_inventory(&full.chunks.disks).unwrap() {}
             let deleted = full.delete(4) * chunk;
             full.disk.crash_at_sync(sync, Some(sync));
             let done = full.collect_twice().await;

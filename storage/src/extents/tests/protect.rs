@@ -31,7 +31,7 @@ fn a_confirmed_chunk_survives_exactly_one_collect() {
     assert!(chunks.get_checked(&named).unwrap().is_some(), "running reads finish");
     fixture.collect(&chunks, 10);
     assert!(chunks.get_checked(&named).unwrap().is_none());
-    assert_eq!(chunks.stored_bytes(), 0);
+    assert_eq!(chunks.disks.stored_bytes(), 0);
     // With a snapshot, the number jumps.
     let last = put(&chunks, 4, 100);
     fixture.collect(&chunks, 50);
@@ -96,7 +96,7 @@ async fn freed_in_the_background() {
     for (number, expected) in [(1, (30 * 352, 3)), (2, (0, 1))] {
         fixture.transact(&chunks, |index, txn| index.collected(txn, number));
         tokio::time::sleep(Duration::from_secs(1)).await;
-        assert_eq!((chunks.stored_bytes(), fixture.extents().len()), expected);
+        assert_eq!((chunks.disks.stored_bytes(), fixture.extents().len()), expected);
     }
     shutdown.cancel();
     task.await.unwrap();

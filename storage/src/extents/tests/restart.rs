@@ -27,7 +27,7 @@ fn an_index_that_lags_behind() {
         set_back(&fixture, &rows);
         let chunks = fixture.open();
         assert_eq!(chunks.pin(&hashes).unwrap(), [], "{known} known");
-        assert_eq!(chunks.stored_bytes(), 30 * 352);
+        assert_eq!(chunks.disks.stored_bytes(), 30 * 352);
     }
 }
 

@@ -38,24 +38,24 @@ fn a_hole_of_a_full_disk_costs_nothing() {
 fn a_torn_group_has_no_chunks() {
     let fixture = Fixture::new();
     let chunks = fixture.open();
-    let reservation = chunks.reserve(&chunks.folder, 300).unwrap();
-    chunks.folder.release_reservation(&reservation.location);
+    let reservation = chunks.disks.folder().reserve(300).unwrap();
+    chunks.disks.folder().release_reservation(&reservation.location);
     let writing = reservation.write_lock.lock().unwrap();
     let group = [1, 2, 3].map(|seed| chunk(seed, 300));
     let behind = std::thread::scope(|scope| {
         let stored = scope.spawn(|| chunks.put_fetched(&group));
         // The group waits for the write lock once all of its ranges are reserved.
-        while chunks.extents_from(0)[0].1 < 128 + 3 * 352 {
+        while chunks.disks.extents_from(0)[0].1 < 128 + 3 * 352 {
             std::thread::yield_now();
         }
-        let behind = chunks.reserve(&chunks.folder, 300).unwrap();
+        let behind = chunks.disks.folder().reserve(300).unwrap();
         fixture.faults.full.store(true, Ordering::Relaxed);
         drop(writing);
         assert!(matches!(stored.join().unwrap(), Err(ChunkError::NoSpace { .. })));
         behind
     });
     fixture.faults.full.store(false, Ordering::Relaxed);
-    chunks.folder.release_reservation(&behind.location);
+    chunks.disks.folder().release_reservation(&behind.location);
     // Eight more fill the extent.
     let mut others: Vec<Hash> = (10..18).map(|seed| put(&chunks, seed, 300)).collect();
     chunks.sync().unwrap();
@@ -95,7 +95,7 @@ fn refused_chunks_take_no_place() {
     assert!(chunks.put_fetched(&[chunk(3, 300), chunk(4, 300)]).is_err());
     fixture.faults.full.store(false, Ordering::Relaxed);
     put(&chunks, 5, 300);
-    assert_eq!(chunks.extents_from(0), [(1, 128 + 2 * 352)]);
+    assert_eq!(chunks.disks.extents_from(0), [(1, 128 + 2 * 352)]);
 }
 
 /// A full disk refuses a group in the middle of which a write-back was due. The next chunk is written before that point.
@@ -203,7 +203,7 @@ async fn a_failed_sync_fails_everything_after_it() {
         assert!(matches!(chunks.pin(&[hash]), Err(ChunkError::Failed(_))));
         let (hash, data) = chunk(3, 100);
         assert!(matches!(chunks.put(hash, &data, Purpose::Apply), Err(ChunkError::Failed(_))));
-        chunks.failed().await;
+        chunks.disks.failed().await;
     }
 }
 
@@ -242,7 +242,7 @@ fn compaction_waits_for_rows() {
         put(&chunks, seed, 1000);
     }
     (1..=3).for_each(|number| fixture.collect(&chunks, number));
-    assert_eq!(chunks.stored_bytes(), 0);
+    assert_eq!(chunks.disks.stored_bytes(), 0);
     let late = [3, 4].map(|seed| chunk(seed, 1000));
     let hashes = late.each_ref().map(|(hash, _)| *hash);
     std::thread::scope(|scope| {

@@ -62,11 +62,11 @@ impl IndexGuard<'_> {
             self.reconcile(&mut txn, &hash)?;
         }
         self.index.backend.write(txn.into_batch())?;
-        dropped.iter().for_each(|(_, at)| self.index.lose(at));
+        dropped.iter().for_each(|(_, at)| self.index.disks.lose(at));
 
         let mut share = locked(&self.index.share);
         share.dropped_bytes += dropped.iter().map(|(_, at)| at.span()).sum::<u64>();
-        if share.dropped_bytes >= self.index.config.extent_bytes {
+        if share.dropped_bytes >= self.index.disks.folder().extent_bytes {
             share.dropped_bytes = 0;
             self.held.wake_collect();
         }

@@ -129,7 +129,7 @@ impl Chunks {
     /// Returns the part of [`Chunks::missing_count`] that every node has to store.
     pub fn missing_common(&self) -> u64 {
         // A disk that has just gone may have had hash lists.
-        let disks_out = locked(&self.attached).out() as u64;
+        let disks_out = self.disks.count_out() as u64;
         disks_out + self.counts.health.missing_common() + self.counts.unexpanded.load(Ordering::Relaxed)
     }
 

@@ -55,9 +55,9 @@ pub(super) struct Account {
 impl Chunks {
     /// Renews [`BulkSpace::total`].
     pub fn measure_bulk_space(&self) -> io::Result<()> {
-        let pool = self.large_pool();
-        let mut disk_bytes = self.space_of(pool)?.free + self.large_bytes();
-        for disk in self.members(pool) {
+        let pool = self.disks.large_pool();
+        let mut disk_bytes = self.disks.space_of(pool)?.free + self.disks.large_bytes();
+        for disk in self.disks.members(pool) {
             disk_bytes += locked(&disk.layout).extents.values().map(|extent| extent.dead()).sum::<u64>();
         }
         disk_bytes = disk_bytes.saturating_sub(self.min_free());
@@ -128,7 +128,7 @@ impl Chunks {
     /// Returns [`Chunks::large_bytes`], or its last value if that would wait for another thread, which may be waiting for a disk.
     fn bulk_bytes(&self) -> u64 {
         let now: Option<u64> =
-            self.disks().iter().map(|disk| Some(disk.layout.try_lock().ok()?.large())).sum();
+            self.disks.in_use().iter().map(|disk| Some(disk.layout.try_lock().ok()?.large())).sum();
         let mut share = locked(&self.share);
         share.room.held_bytes = now.unwrap_or(share.room.held_bytes);
         share.room.held_bytes
