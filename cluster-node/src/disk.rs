@@ -80,7 +80,7 @@ impl DiskMonitor {
     /// Reads the free space for the first time. `calls` has to track the files of all stores. Blocking.
     pub fn new(blocking: Blocking, chunks: Arc<Chunks>, calls: PendingCalls) -> Self {
         // An error shows at the first check.
-        let _ = chunks.measure_bulk_space();
+        let _ = chunks.index.bulk_room().measure_bulk_space();
         let space = chunks.space().unwrap_or_default();
         let status = watch::Sender::new(DiskStatus {
             space,
@@ -152,7 +152,7 @@ impl DiskMonitor {
         let checked = self.chunks.space().and_then(|space| {
             self.status
                 .send_modify(|status| (status.space, status.reserve_bytes) = (space, self.chunks.min_free()));
-            self.chunks.measure_bulk_space()?;
+            self.chunks.index.bulk_room().measure_bulk_space()?;
             let has_room = self.status.borrow().has_room();
             let is_due = probe == Probe::Always || space.lacks_inodes || self.chunks.disks.needs_probe();
             if has_room && is_due { self.chunks.disks.probe() } else { Ok(()) }

@@ -244,7 +244,7 @@ impl Sources {
         let backups =
             access.as_ref().filter(|_| view.voters.contains(&view.id)).map(|access| access.backups.clone());
         let outlook = node.chunks.outlook();
-        let (healing, scrub) = (node.chunks.healing(), self.scrub.standing());
+        let (healing, scrub) = (node.chunks.index.health().healing(), self.scrub.standing());
         let (vote, confirmed) = (node.raft.saved_vote(), node.raft.confirmed());
         debug_assert!(before.vote.as_ref().map(vote_order) <= vote.as_ref().map(vote_order));
         debug_assert!(before.confirmed.map(Position::from) <= confirmed);
@@ -266,7 +266,7 @@ impl Sources {
             stored_bytes: node.chunks.disks.stored_bytes(),
             chunk_disks: self.disks.reports(),
             freeing_bytes: outlook.freeing_bytes,
-            needs_collect: outlook.needs_collect || node.chunks.bulk_space().needs_collect,
+            needs_collect: outlook.needs_collect || node.chunks.index.bulk_room().bulk_space().needs_collect,
             share: (has_rows && level >= level::PLACEMENT).then(|| node.spread.share()),
             spread: node.spread.summary().filter(|_| view.leading),
             releasable_bytes: node.chunks.releasable_bytes(),

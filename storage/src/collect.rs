@@ -33,12 +33,12 @@ const MAX_GATHER_TIME: Duration = Duration::from_secs(10);
 /// Frees the chunks that the applied Collects allow to be freed, and returns their space as urgently as it is needed. Runs until shutdown.
 pub async fn run(world: World, chunks: Arc<Chunks>, shutdown: CancellationToken) {
     let work = async {
-        chunks.collect_due().notified().await;
+        chunks.index.collect_due().notified().await;
         let mut is_collected = true;
         loop {
             let done = if is_collected {
                 tracing::info!(
-                    number = chunks.collect_number(),
+                    number = chunks.index.collect_number(),
                     "freeing chunks that are unused since this collect"
                 );
                 sweep(&world, &chunks, STEP_PAUSE).await
@@ -47,7 +47,7 @@ pub async fn run(world: World, chunks: Arc<Chunks>, shutdown: CancellationToken)
             };
             let done = done.inspect_err(|error| tracing::warn!(%error, "freeing space stopped early"));
             let pause = done.map_or(RETRY_DELAY, |()| REVIEW_INTERVAL);
-            is_collected = timeout(pause, chunks.collect_due().notified()).await.is_ok();
+            is_collected = timeout(pause, chunks.index.collect_due().notified()).await.is_ok();
         }
     };
     tokio::select! {
@@ -60,15 +60,15 @@ pub async fn run(world: World, chunks: Arc<Chunks>, shutdown: CancellationToken)
 /// Tags the deferred chunks in rounds. Runs for ever.
 async fn tag_deferred(world: &World, chunks: &Arc<Chunks>) {
     loop {
-        chunks.deferred_due().notified().await;
+        chunks.index.deferred_due().notified().await;
         let (began, mut after) = (Instant::now(), None);
         let pause = loop {
-            match step(world, chunks, move |chunks| chunks.tag_deferred(after, TAG_STEP_CHUNKS)).await {
+            match step(world, chunks, move |chunks| chunks.index.tag_deferred(after, TAG_STEP_CHUNKS)).await {
                 Ok(None) => break (began.elapsed() * GATHER_FACTOR).min(MAX_GATHER_TIME),
                 Ok(last) => after = last,
                 Err(error) => {
                     tracing::warn!(%error, "looking for unused chunks stopped early");
-                    chunks.deferred_due().notify_one();
+                    chunks.index.deferred_due().notify_one();
                     break RETRY_DELAY;
                 }
             }
@@ -80,7 +80,7 @@ async fn tag_deferred(world: &World, chunks: &Arc<Chunks>) {
 
 /// Runs the round after a Collect, with a pause after each step that removes bytes.
 pub async fn sweep(world: &World, chunks: &Arc<Chunks>, pause: Duration) -> Result<(), ChunkError> {
-    let (number, mut after) = (chunks.collect_number(), None);
+    let (number, mut after) = (chunks.index.collect_number(), None);
     loop {
         after = step(world, chunks, move |chunks| chunks.free_some(after, STEP_CHUNKS)).await?;
         if after.is_none() {
@@ -102,12 +102,12 @@ async fn between_collects(world: &World, chunks: &Arc<Chunks>) -> Result<(), Chu
 
 /// Unlinks and compacts extents until none is worth it, or until another Collect may have freed chunks that need not be copied.
 async fn compact(world: &World, chunks: &Arc<Chunks>, pause: Duration) -> Result<(), ChunkError> {
-    let number = chunks.collect_number();
+    let number = chunks.index.collect_number();
     loop {
         while step(world, chunks, |chunks| chunks.unlink_some(UNLINK_BYTES)).await? > 0 {
             sleep(pause).await;
         }
-        if chunks.collect_number() != number {
+        if chunks.index.collect_number() != number {
             return Ok(());
         }
         match step(world, chunks, Chunks::compact_one).await? {

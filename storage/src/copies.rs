@@ -117,7 +117,7 @@ impl Copies {
         if !self.has_replayed() {
             return Ok(None);
         }
-        let pending = self.chunks.lock().begin_drop(after)?;
+        let pending = self.chunks.index.lock().begin_drop(after)?;
         // Read afterwards, so that it includes the entries that have named the chunks.
         let applied = self.catalogue.applied();
         let (placement, configs) = (&pending.placement, applied.membership.unwrap_or_default().configs);
@@ -161,7 +161,7 @@ impl Copies {
         }
         let permitted =
             round.awaited.iter().filter(|(_, nodes)| nodes.is_empty()).map(|(hash, _)| *hash).collect();
-        self.chunks.lock().finish_drop(&round.pending, permitted)
+        self.chunks.index.lock().finish_drop(&round.pending, permitted)
     }
 
     /// Whether no file counts on this node's bulk chunks, nor will under its placement. Does not block.
@@ -171,14 +171,15 @@ impl Copies {
             None => is_back(KnownBug::DrainedWithoutPlacement),
             Some(duty) => duty == Duty::Draining,
         };
-        let is_empty =
-            !self.chunks.has_unused_disk() && self.chunks.is_settled() && self.chunks.surplus_bytes() == 0;
+        let is_empty = !self.chunks.has_unused_disk()
+            && self.chunks.index.is_settled()
+            && self.chunks.index.surplus_bytes() == 0;
         // A Raft snapshot may just have removed all references.
         is_draining && is_empty && Arc::ptr_eq(&placement, &self.catalogue.placement())
     }
 
     fn has_replayed(&self) -> bool {
-        self.chunks.has_replayed() || is_back(KnownBug::DroppedDuringReplay)
+        self.chunks.index.has_replayed() || is_back(KnownBug::DroppedDuringReplay)
     }
 }
 

@@ -134,7 +134,7 @@ fn take(chunks: &Chunks, entries: Vec<(u64, Bytes)>) -> Result<usize, RefillErro
     }
     // Also covers chunks that another task has just stored, because the log will be purged on this basis.
     chunks.sync()?;
-    chunks.lock().settle(&taken)?;
+    chunks.index.lock().settle(&taken)?;
     if let Some(index) = done {
         chunks.accept(index);
     }

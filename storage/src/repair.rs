@@ -28,7 +28,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use self::pace::Pace;
-use super::extents::{ChunkError, Chunks, Purpose};
+use super::extents::{ChunkError, Chunks, Purpose, expand};
 
 /// Number of groups fetched concurrently: while one is being transferred, others are checked, written and synced. They take
 /// at most 48 MiB of memory.
@@ -61,7 +61,7 @@ pub async fn run(world: World, chunks: Arc<Chunks>, source: Arc<dyn Source>, shu
         let pause = if repair.chunks.missing_count() > 0 { wait } else { BACK_OFF.1 };
         tokio::select! {
             () = shutdown.cancelled() => return,
-            () = repair.chunks.repair_due().notified() => wait = BACK_OFF.0,
+            () = repair.chunks.index.repair_due().notified() => wait = BACK_OFF.0,
             () = tokio::time::sleep(pause) => wait = (wait * 2).min(BACK_OFF.1),
         }
     }
@@ -77,7 +77,7 @@ struct Repair {
 impl Repair {
     /// Goes once through all hash lists and missing chunks. Returns how many it finished.
     async fn pass(&self) -> Result<usize, ChunkError> {
-        let expanded = self.blocking(Chunks::expand).await?;
+        let expanded = self.blocking(expand).await?;
         // Searching continues while groups are fetched, so a node that does not answer delays only its own group.
         let (groups, found) = mpsc::channel(1);
         match tokio::try_join!(self.find(groups), self.fetch_all(found)) {
@@ -93,7 +93,7 @@ impl Repair {
     /// Fetches missing hash lists into the reserve, and returns how many came. Without them nothing is freed, and the disk would stay full.
     async fn fetch_lists(&self) -> Result<usize, ChunkError> {
         let mut stored = Vec::new();
-        for list in self.blocking(Chunks::absent_lists).await? {
+        for list in self.blocking(|chunks| chunks.index.absent_lists()).await? {
             let fetched = self.source.fetch(vec![list]).await;
             let Some((_, data)) = fetched.into_iter().find(|(hash, _)| *hash == list) else { continue };
             self.blocking(move |chunks| chunks.put(list, &data, Purpose::Apply)).await?;
@@ -115,7 +115,7 @@ impl Repair {
 
     /// Fetches a group, and returns how many of its chunks are now held and durable.
     async fn fetch(&self, group: Vec<Hash>) -> Result<usize, ChunkError> {
-        let group = self.blocking(|chunks| chunks.worth_fetching(group)).await?;
+        let group = self.blocking(|chunks| chunks.index.bulk_room().worth_fetching(group)).await?;
         if group.is_empty() {
             return Ok(0);
         }
@@ -126,7 +126,7 @@ impl Repair {
         fetched.retain(|(hash, _)| group.binary_search(hash).is_ok());
         let store = move |chunks: &Chunks| {
             chunks.put_fetched(&fetched)?;
-            fetched.iter().for_each(|(_, data)| chunks.fetched(data.len() as u64));
+            fetched.iter().for_each(|(_, data)| chunks.index.health().fetched(data.len() as u64));
             Ok::<Vec<Hash>, ChunkError>(fetched.into_iter().map(|(hash, _)| hash).collect())
         };
         let stored = self.blocking(store).await?;
@@ -139,7 +139,7 @@ impl Repair {
         }
         let settle = move |chunks: &Chunks| {
             chunks.sync()?;
-            chunks.lock().settle(&held)?;
+            chunks.index.lock().settle(&held)?;
             Ok(held.len())
         };
         self.blocking(settle).await

@@ -118,7 +118,7 @@ pub async fn run(
 /// Waits for missing chunks that are being forwarded. If they cannot be looked up, the following walk reports the error.
 async fn await_forwarded(world: &World, chunks: &Arc<Chunks>) {
     let store = Arc::clone(chunks);
-    if let Ok(missing) = world.blocking.run(move || store.missing(None, PAGE_CHUNKS)).await {
+    if let Ok(missing) = world.blocking.run(move || store.index.missing(None, PAGE_CHUNKS)).await {
         let _ = chunks.await_arriving(world.blocking, missing).await;
     }
 }
@@ -157,9 +157,9 @@ pub(super) async fn walk(
 fn count(chunks: &Chunks) -> Result<u64, ChunkError> {
     let (mut total, mut after) = (0, None);
     loop {
-        let page = chunks.referenced(after, PAGE_CHUNKS)?;
+        let page = chunks.index.referenced(after, PAGE_CHUNKS)?;
         for hash in &page {
-            total += u64::from(!chunks.is_elsewhere(hash)? || chunks.has(hash)?);
+            total += u64::from(!chunks.index.is_elsewhere(hash)? || chunks.has(hash)?);
         }
         let Some(last) = page.last() else { return Ok(total) };
         after = Some(*last);
@@ -167,14 +167,14 @@ fn count(chunks: &Chunks) -> Result<u64, ChunkError> {
 }
 
 fn step(chunks: &Chunks, after: Option<Hash>, mut tally: Tally) -> Result<(Tally, Option<Hash>), ChunkError> {
-    let page = chunks.referenced(after, STEP_CHUNKS)?;
+    let page = chunks.index.referenced(after, STEP_CHUNKS)?;
     for hash in &page {
         let reason = match chunks.get_from_disk(hash) {
             Ok(Some(data)) => {
                 tally.bytes += data.len() as u64;
                 None
             }
-            Ok(None) if chunks.is_elsewhere(hash)? => continue,
+            Ok(None) if chunks.index.is_elsewhere(hash)? => continue,
             // If the record was removed after the page was read, the chunk is not missing.
             Ok(None) => chunks.is_missing(hash)?.then_some("missing"),
             Err(ChunkError::Corrupt(_)) => Some("damaged on disk; fetched again from another node"),

@@ -54,7 +54,7 @@ impl Source {
     }
 
     pub(super) fn hold(&self) -> Result<BackupHold, Error> {
-        Ok(self.chunks.upgrade().ok_or(Error::Stopped)?.hold())
+        Ok(self.chunks.upgrade().ok_or(Error::Stopped)?.index.hold())
     }
 
     /// The chunks that have not come.
@@ -87,7 +87,7 @@ impl Source {
                 fewest.get_or_insert_with(|| (missing, Instant::now())).1.elapsed() >= self.patience;
             drop(fewest);
             // A chunk that no record names may still be in a hash list that waits to be expanded.
-            match chunks.is_missing(&hash)? || chunks.is_elsewhere(&hash)? {
+            match chunks.is_missing(&hash)? || chunks.index.is_elsewhere(&hash)? {
                 true if is_stuck => {
                     self.lost().insert(hash);
                     return Ok(None);

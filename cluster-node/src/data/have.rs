@@ -59,7 +59,7 @@ impl Held {
         let known: Vec<Hash> = asked.iter().copied().filter(may_know).collect();
         let mut held = Held { asked, here: known.iter().copied().collect(), elsewhere: Vec::new() };
         for missing in chunks.pin(&known)? {
-            if held.here.remove(&missing) && chunks.is_elsewhere(&missing)? {
+            if held.here.remove(&missing) && chunks.index.is_elsewhere(&missing)? {
                 held.elsewhere.push(missing);
             }
         }

@@ -114,7 +114,7 @@ async fn take(
         if stores.len() == STORES {
             finished(stores.next().await)?;
         }
-        if !of_client && port.config.chunks.takes_bulk(bytes.len() as u64, 0).is_err() {
+        if !of_client && port.config.chunks.index.bulk_room().takes_bulk(bytes.len() as u64, 0).is_err() {
             // The seal finds a substitute. The next node checks the bytes itself.
             route.clone().begin_pass(header.hash, bytes, header.onward, Arc::new(room)).await;
             continue;

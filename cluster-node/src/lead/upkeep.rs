@@ -116,7 +116,7 @@ impl Upkeep {
             let applied_index = lead.node.catalogue.applied().at.map_or(0, |at| at.index);
             if self
                 .idle_collects
-                .admit(Activity { applied_index, released_bytes: lead.node.chunks.released_bytes() })
+                .admit(Activity { applied_index, released_bytes: lead.node.chunks.index.released_bytes() })
             {
                 let number = lead.node.catalogue.collect_number() + 1;
                 propose(lead, command::Kind::Collect(v1::Collect { number }), term).await?;
@@ -133,9 +133,9 @@ impl Upkeep {
         self.early_collects > 0
             && self.collected.elapsed() >= MASS_DELETION_COLLECT_INTERVAL
             && knows_uploads
-            && !lead.node.chunks.holds_uploads()
+            && !lead.node.chunks.index.holds_uploads()
             // Only Collects after its tag free a chunk.
-            && !lead.node.chunks.has_deferred()
+            && !lead.node.chunks.index.has_deferred()
     }
 
     /// Returns whether a voter is short of room that a Collect would free or most files are gone, and the last one is long enough ago.

@@ -70,7 +70,7 @@ impl StoredFile {
             let chunks = self.node.chunks.clone();
             let read = move || match chunks.get_checked(&hash) {
                 Ok(None) | Err(ChunkError::Corrupt(_)) => {
-                    Ok((None, chunks.is_missing(&hash)? || chunks.is_elsewhere(&hash)?))
+                    Ok((None, chunks.is_missing(&hash)? || chunks.index.is_elsewhere(&hash)?))
                 }
                 read => read.map(|bytes| (bytes, false)),
             };

@@ -30,7 +30,7 @@ async fn follow(node: &NodeContext) {
         tokio::time::sleep(BEAT).await;
     }
     // Everything that this node may have confirmed before its last stop is applied again, so earlier Collects can free none of it any more.
-    node.chunks.lock().replayed();
+    node.chunks.index.lock().replayed();
     loop {
         into.send_replace(standing(&node.view.borrow(), node.chunks.missing_count()));
         tokio::time::sleep(COUNT_INTERVAL).await;

@@ -47,7 +47,8 @@ impl Node {
         let detector = SetBackDetector::new(folder, &storage, &member, &admission);
         let peers =
             Peers::new(channels.clone(), Cluster { id: member.cluster_id.clone(), epoch: member.epoch });
-        storage.chunks.lock().assume(member.node_id, config.provision.clone()).map_err(OpenError::from)?;
+        let provision = config.provision.clone();
+        storage.chunks.index.lock().assume(member.node_id, provision).map_err(OpenError::from)?;
         config.witness.iter().for_each(|witness| witness.opened(&storage.chunks));
         let raft = raft::start(raft::Config {
             world: config.world.clone(),

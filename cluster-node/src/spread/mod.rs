@@ -79,7 +79,7 @@ impl Spread {
         let is_marked = self.is_marked.load(Ordering::Relaxed);
         // In this order, settled figures are those of this placement or a later one.
         let (placement, is_settled, space) =
-            (catalogue.placement(), chunks.is_settled(), chunks.bulk_space());
+            (catalogue.placement(), chunks.index.is_settled(), chunks.index.bulk_room().bulk_space());
         ShareReport {
             is_arbiter: self.provision.is_arbiter,
             zone: self.provision.zone.clone(),
@@ -87,7 +87,7 @@ impl Spread {
             is_limited: space.is_limited,
             room_bytes: space.room,
             assigned_bytes: space.assigned,
-            surplus_bytes: chunks.surplus_bytes(),
+            surplus_bytes: chunks.index.surplus_bytes(),
             placed_under: placement.index,
             is_settled: is_settled && (is_marked || placement.index == 0),
             is_spread: placement.is_spread(),

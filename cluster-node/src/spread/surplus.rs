@@ -67,7 +67,7 @@ impl Spread {
     async fn follow_placement(&self) {
         let mut changes = self.copies.catalogue.access_changes();
         loop {
-            match self.stores(|copies| copies.chunks.lock().reconcile_some()).await {
+            match self.stores(|copies| copies.chunks.index.lock().reconcile_some()).await {
                 Ok(true) => sleep(STEP_PAUSE).await,
                 // This cannot fail, because the catalogue has the other end.
                 Ok(false) => drop(changes.changed().await),
@@ -99,7 +99,7 @@ impl Spread {
     async fn drop_surplus(&self, witness: Option<Arc<dyn Witness>>) {
         loop {
             sleep(CHECK_INTERVAL).await;
-            if self.copies.chunks.surplus_bytes() == 0 {
+            if self.copies.chunks.index.surplus_bytes() == 0 {
                 continue;
             }
             let began = Instant::now();

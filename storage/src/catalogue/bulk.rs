@@ -35,10 +35,10 @@ impl Catalogue {
                         return Err(ChunkError::Corrupt(*list));
                     }
                     content.retain(|hash| !named.contains(hash));
-                    chunks.mark_bulk(owner, &content)?;
+                    chunks.index.mark_bulk(owner, &content)?;
                 }
             } else if is_bulk(record.base_size()) {
-                chunks.mark_bulk(owner, &named)?;
+                chunks.index.mark_bulk(owner, &named)?;
             }
             visited += content_chunks(record.size).max(1);
             if visited >= STEP_CHUNKS {

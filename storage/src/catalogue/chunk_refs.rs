@@ -19,10 +19,10 @@ impl ChunkRefs for Chunks {
     }
 
     fn lock(&self) -> Box<dyn LockedIndex + '_> {
-        Box::new(Chunks::lock(self))
+        Box::new(self.index.lock())
     }
 
     fn reset_references(&self) -> Result<(), BackendError> {
-        Chunks::reset_references(self)
+        self.index.reset_references()
     }
 }

@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 use super::bay::Bay;
 use super::stored::{list_dir, write_state};
 use super::{DiskError, DiskFiles, Editor, read_list};
-use crate::extents::{self, ChunkError, Chunks, Slot};
+use crate::extents::{self, ChunkError, Chunks, Slot, attach, forget_disks};
 use crate::kv::backend::Backend;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -112,9 +112,9 @@ impl Disks {
         let arrived: Vec<_> = following.bays.iter_mut().filter_map(Bay::open).collect();
         // What follows may take minutes.
         self.publish(following, chunks);
-        chunks.forget_disks()?;
+        forget_disks(&chunks.index)?;
         for disk in arrived {
-            chunks.attach(&disk)?;
+            attach(&chunks.index, &disk)?;
             self.publish(following, chunks);
         }
         Ok(())
@@ -167,7 +167,7 @@ impl Disks {
         };
         let Some(position) = following.bays.iter().position(is_emptied) else { return Ok(()) };
         let (mut editor, bay) = (Editor::open(&self.world, &self.folder)?, &following.bays[position]);
-        if editor.list().disks.contains(&bay.listed) && chunks.lock().release_if_empty(bay.slot()) {
+        if editor.list().disks.contains(&bay.listed) && chunks.index.lock().release_if_empty(bay.slot()) {
             editor.forget(Path::new(&bay.listed.path))?;
             editor.save()?;
             following.bays.remove(position).clear();

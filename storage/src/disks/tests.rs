@@ -110,7 +110,7 @@ fn readable(chunks: &Chunks, hashes: &[Hash]) -> usize {
 fn every_disk_adds_room() {
     let machine = Machine::new();
     let (_disks, chunks) = machine.start();
-    chunks.lock().replayed();
+    chunks.index.lock().replayed();
     let hashes = machine.store(&chunks, 2 * ((DISK_BYTES - RESERVE_BYTES) / 66_100));
     let (hash, data) = chunk(1000, LARGE_BYTES);
     let refused = chunks.put(hash, &data, Purpose::Upload);
@@ -136,7 +136,7 @@ fn a_disk_fails() {
     assert!(matches!(chunks.disks.sync_since(mark), Err(ChunkError::DiskLeft)));
     assert!(chunks.pin(&hashes).unwrap().len() == 4 && chunks.missing_count() > 0);
     assert_eq!(states(&disks, &chunks), [DiskUse::Failed, DiskUse::Working]);
-    assert_eq!((chunks.missing_count(), chunks.healing().bad), (4, 0));
+    assert_eq!((chunks.missing_count(), chunks.index.health().healing().bad), (4, 0));
     assert!(chunks.disks.sync_since(mark).is_err());
 
     assert_eq!(machine.add(0, b"ours").unwrap(), Added::Again);

@@ -106,7 +106,7 @@ impl Chunks {
     pub(crate) fn cut(&self, tail: &Tail) -> Result<(), ChunkError> {
         let disk = &*tail.disk;
         // Neither index nor inventory may name these records after a crash.
-        self.backend.flush()?;
+        self.index.flush()?;
         disk.remove_inventory(tail.extent)?;
         disk.sync_names()?;
         let file = disk.files.open(&disk.path(tail.extent), Mode::Write)?;
@@ -122,7 +122,7 @@ impl Chunks {
     /// Returns the extent that yields the most space for the least work, if any is worth it.
     fn choose(&self, disk: &Disk, urgency: Urgency, budget: u64) -> Option<(u64, Extent)> {
         // A row that appeared later would look like that of a record with a damaged header.
-        let guard = self.lock();
+        let guard = self.index.lock();
         let mut layout = guard.lock_layout(disk);
         let is_sparse = |extent: &Extent| urgency.takes(extent) && extent.blocked_by <= budget;
         // Closed before anything is copied into it, which would then have to be copied again.
@@ -143,13 +143,13 @@ impl Chunks {
         // In this order, successive rows share a page of the index.
         all.sort_unstable_by_key(|(hash, _)| *hash);
         for (hash, at) in all {
-            if self.locate(&hash)? == Some(at) {
+            if self.index.locate(&hash)? == Some(at) {
                 records.push((hash, at));
             }
         }
         if bytes_of(&records) < live {
             // A scan misses a record with a damaged header, although its chunk may be whole.
-            records = self.rows_into(number)?;
+            records = self.index.rows_into(number)?;
         }
         records.sort_unstable_by_key(|(_, at)| at.offset);
         Ok(records)
@@ -168,7 +168,7 @@ impl Chunks {
             if step > 0 {
                 yield_lock();
             }
-            let guard = self.lock();
+            let guard = self.index.lock();
             // The copies of later steps stay pending until their rows are written, too. After a kill, they are found again.
             part.iter().for_each(|copy| guard.note_indexed(&copy.disk, &[AppendedRecord(copy.to)]));
             moved = moved.and_then(|()| guard.move_rows(part));

@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use gossamer_world::detachable::{Detachable, Detached};
-use gossamer_world::files::{self, Mode};
+use gossamer_world::files::{self, Mode, is_bad_sector};
 use gossamer_world::{File, Files, Random};
 
 use super::account::SpaceAccount;
@@ -201,4 +201,9 @@ impl Disk {
             Ok(None)
         }
     }
+}
+
+/// Returns whether an error is permanent, unlike, for example, too many open files.
+pub fn is_damage(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::UnexpectedEof | io::ErrorKind::NotFound) || is_bad_sector(error)
 }

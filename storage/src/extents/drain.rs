@@ -15,7 +15,7 @@ impl Chunks {
 
     /// Moves the large chunks of one extent to other disks. Returns false if there is none, or no room.
     pub(super) fn drain_one(&self, disk: &Disk) -> Result<bool, ChunkError> {
-        let guard = self.lock();
+        let guard = self.index.lock();
         let mut layout = guard.lock_layout(disk);
         if layout.active().is_some_and(|active| active.large > 0 || !disk.is_folder()) {
             layout.close_active();

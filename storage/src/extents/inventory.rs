@@ -21,9 +21,8 @@ use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
 use gossamer_world::files::Mode;
 
-use super::disk::Disk;
+use super::disk::{Disk, is_damage};
 use super::disk_set::DiskSet;
-use super::index::is_damage;
 use super::record::{EXTENT_HEADER_BYTES, ExtentHeader, Location};
 use super::walk::{Records, open_with_header, scan_records};
 use super::{ChunkError, locked};

@@ -33,6 +33,7 @@
 //! # What it does not guarantee
 //! - `put` alone makes nothing durable. `get` checks only that the record belongs to the chunk, not its bytes.
 
+mod access;
 mod account;
 mod append;
 mod arriving;
@@ -40,6 +41,7 @@ mod compact;
 mod disk;
 mod disk_set;
 mod drain;
+mod expand;
 mod free;
 mod handles;
 mod index;
@@ -62,28 +64,23 @@ mod walk;
 
 use std::io;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use bytes::Bytes;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::{EXTENT_BYTES, SMALL_EXTENT_BYTES};
 use gossamer_records::size;
 use gossamer_world::{File, World};
-use tokio::sync::Notify;
 
 use crate::kv::backend::{Backend, BackendError};
 pub use account::Remedy;
 pub(crate) use compact::Vacated;
 pub(crate) use disk::Slot;
+pub use disk::is_damage;
 pub(crate) use disk_set::ChunkDisk;
 pub use disk_set::{DiskMark, DiskSet};
-pub use index::health::Healing;
-pub use index::hold::BackupHold;
-pub use index::references::LockedIndex;
-pub(crate) use index::share::PendingDrop;
-pub use index::share::{BulkRefusal, BulkSpace, Provision};
-pub use index::{IndexGuard, is_damage};
+pub(crate) use expand::expand;
+pub use index::{BackupHold, BulkRefusal, BulkSpace, Healing, Index, IndexGuard, LockedIndex, Provision};
+pub(crate) use index::{PendingDrop, attach, forget_disks};
 pub use inventory::take_inventory;
 pub use search::absent_from;
 pub use space::pressure::Outlook;
@@ -215,36 +212,15 @@ pub struct Payload {
 pub struct Chunks {
     /// The directories of extents.
     pub disks: Arc<DiskSet>,
+    /// Where the chunks are, and which are needed.
+    pub index: Arc<Index>,
     /// The disk that took the last large chunk.
     filling: Mutex<Slot>,
-    backend: Arc<dyn Backend>,
-    lock: lock::IndexLock,
     /// One for each pool.
     pressure: [Mutex<space::pressure::Pressure>; 2],
     undo: Mutex<space::shortfall::UndoAccount>,
-    unreferenced: Mutex<index::unreferenced::Unreferenced>,
-    deferred: index::deferred::Deferred,
     refused: refused::RefusedEntries,
-    share: Mutex<index::share::Share>,
-    counts: Counts,
     arriving: arriving::ArrivalTracker,
-}
-
-/// Counters kept in memory. They change only under the index lock.
-#[derive(Default)]
-struct Counts {
-    health: index::health::Health,
-    /// Number of X rows of lists that have to be expanded.
-    unexpanded: AtomicU64,
-    /// Number of the last applied Collect.
-    collect: AtomicU64,
-    /// Lower bound for tags: a smaller tag is treated as this number.
-    floor: AtomicU64,
-    /// Number of Collects that must still be applied after a reset before anything is freed.
-    grace: AtomicU64,
-    /// Number of backups that are reading chunks.
-    backup_holds: AtomicU64,
-    replayed: AtomicBool,
 }
 
 impl Chunks {
@@ -266,25 +242,21 @@ impl Chunks {
         dir: &Path,
         backend: Arc<dyn Backend>,
         config: Config,
-        disks: &[ChunkDisk],
+        chunk_disks: &[ChunkDisk],
     ) -> Result<Arc<Self>, ChunkError> {
         let after_crash = config.after_crash;
-        let chunks = Chunks {
-            disks: Arc::new(DiskSet::new(world, dir, config)),
+        let disks = Arc::new(DiskSet::new(world, dir, config));
+        let index = Arc::new(Index::new(disks.clone(), backend));
+        index::recover(&index, chunk_disks, after_crash)?;
+        Ok(Arc::new(Chunks {
+            disks,
+            index,
             filling: Mutex::default(),
-            backend,
-            lock: lock::IndexLock::default(),
             pressure: Default::default(),
             undo: Mutex::default(),
-            unreferenced: Mutex::default(),
-            deferred: index::deferred::Deferred::default(),
             refused: refused::RefusedEntries::default(),
-            share: Mutex::default(),
-            counts: Counts::default(),
             arriving: arriving::ArrivalTracker::default(),
-        };
-        chunks.recover(disks, after_crash)?;
-        Ok(Arc::new(chunks))
+        }))
     }
 
     /// Makes everything durable that was put before the call and is still held: see [`DiskSet::sync`].
@@ -292,50 +264,20 @@ impl Chunks {
         self.disks.sync()
     }
 
-    /// Locks the index. The lock is not reentrant.
-    pub fn lock(&self) -> IndexGuard<'_> {
-        IndexGuard { index: self, held: self.lock.take() }
-    }
-
     /// Returns the number of chunks and hash lists that a record names but that are not held or not yet durable.
     pub fn missing_count(&self) -> u64 {
         let disks_out = self.disks.count_out() as u64;
         disks_out
-            + u64::from(self.is_reconciling())
-            + self.counts.health.missing()
-            + self.counts.unexpanded.load(Ordering::Relaxed)
+            + u64::from(self.index.is_reconciling())
+            + self.index.health().missing()
+            + self.index.count_unexpanded()
     }
 
-    /// Signals new work for repair.
-    pub(crate) fn repair_due(&self) -> &Notify {
-        &self.lock.repair
-    }
-
-    /// Signals that something may be freed.
-    pub(crate) fn collect_due(&self) -> &Notify {
-        &self.lock.collect
-    }
-
-    /// Returns the hashes and values of up to `limit` rows of one kind after `after`.
-    fn page(&self, kind: u8, after: Option<&Hash>, limit: usize) -> Result<Vec<(Hash, Bytes)>, BackendError> {
-        let rows = self.backend.scan(&rows::beyond(kind, after), &rows::end(kind), limit)?;
-        rows.into_iter().map(|(key, value)| Ok((rows::hash_of(&key)?, value))).collect()
-    }
-
-    /// Returns where a chunk is, if it is held.
-    fn locate(&self, hash: &Hash) -> Result<Option<record::Location>, BackendError> {
-        Ok(self.location_row(hash)?.filter(|at| self.disks.is_reachable(at)))
-    }
-
-    /// Returns where the index has a chunk, even if that disk is out.
-    fn location_row(&self, hash: &Hash) -> Result<Option<record::Location>, BackendError> {
-        self.backend.get(&rows::key(b'L', hash))?.map(|value| rows::read_location(&value)).transpose()
-    }
-
-    /// Returns whether a record names this chunk.
-    pub fn is_referenced(&self, hash: &Hash) -> Result<bool, BackendError> {
-        let from = rows::of(b'R', hash);
-        Ok(!self.backend.scan(&from, &rows::beyond(b'R', Some(hash)), 1)?.is_empty())
+    /// Returns the part of [`Chunks::missing_count`] that every node has to store.
+    pub fn missing_common(&self) -> u64 {
+        // A disk that has just gone may have had hash lists.
+        let disks_out = self.disks.count_out() as u64;
+        disks_out + self.index.health().missing_common() + self.index.count_unexpanded()
     }
 }
 

@@ -5,7 +5,7 @@ use std::io;
 use gossamer_records::hash::Hash;
 use gossamer_world::File;
 
-use super::index::is_damage;
+use super::disk::is_damage;
 use super::record::{self, Location, RECORD_HEADER_BYTES};
 
 /// Number of bytes searched at a time for the next header.

@@ -9,8 +9,7 @@ use gossamer_world::File;
 use gossamer_world::files::Mode;
 
 use super::append::Extent;
-use super::disk::{Disk, on_disk};
-use super::index::is_damage;
+use super::disk::{Disk, is_damage, on_disk};
 use super::record::{self, DecodedHeader, EXTENT_HEADER_BYTES, ExtentHeader, FORMAT, Location};
 use super::scan::BLOCK_BYTES;
 use super::{ChunkError, locked};

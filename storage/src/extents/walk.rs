@@ -7,8 +7,8 @@ use gossamer_records::hash::Hash;
 use gossamer_world::File;
 use gossamer_world::files::Mode;
 
+use super::disk::is_damage;
 use super::disk_set::DiskSet;
-use super::index::is_damage;
 use super::record::{DecodedHeader, EXTENT_HEADER_BYTES, ExtentHeader, Location};
 use super::scan::Scan;
 use super::{ChunkError, Chunks, locked, rows};
@@ -50,16 +50,6 @@ impl Listing {
     }
 }
 
-/// The result of searching one page of the index.
-struct IndexPage {
-    /// The rows that point into the extent.
-    found: Records,
-    /// Number of rows that were read.
-    rows: usize,
-    /// The last row that was read; `None` at the end of the index.
-    last: Option<Hash>,
-}
-
 impl Chunks {
     /// Starts a listing of an extent's chunks that are in the index.
     pub(crate) fn listing(&self, number: u64) -> Listing {
@@ -95,7 +85,7 @@ impl Chunks {
         };
         let (read, at_end) = (records.len() as u64 * DISK_PAGE_BYTES, records.len() < STEP_RECORDS);
         for (hash, at) in records {
-            if self.locate(&hash)? == Some(at) {
+            if self.index.locate(&hash)? == Some(at) {
                 listing.found.push((hash, at));
             }
         }
@@ -117,56 +107,13 @@ impl Chunks {
     }
 
     fn list_rows(&self, listing: &mut Listing, after: Option<Hash>) -> Result<u64, BackendError> {
-        let IndexPage { found, rows, last } = self.page_into(listing.number, after.as_ref())?;
-        listing.found.extend(found);
-        listing.next = last.map_or(ListingCursor::End, |last| ListingCursor::Row(Some(last)));
-        Ok(rows as u64 * ROW_BYTES)
-    }
-
-    /// Checks a chunk of this extent by [`Chunks::get_from_disk`]. Returns the number of bytes read, or 0 if the chunk has moved or gone.
-    pub(crate) fn reread(&self, extent: u64, hash: &Hash) -> Result<u64, ChunkError> {
-        if self.locate(hash)?.is_none_or(|at| at.extent != extent) {
-            return Ok(0);
+        let page = self.index.page(b'L', after.as_ref(), PAGE_ROWS)?;
+        for (hash, value) in &page {
+            let at = rows::read_location(value)?;
+            listing.found.extend((at.extent == listing.number).then_some((*hash, at)));
         }
-        Ok(self.get_from_disk(hash)?.map_or(0, |data| data.len() as u64))
-    }
-
-    /// Returns the records of an extent. Reads them from the extent, or from the whole index if the extent's header or a part
-    /// of it cannot be read.
-    pub(super) fn records_of(&self, number: u64) -> Result<Records, ChunkError> {
-        match scan_records(&self.disks, number, EXTENT_HEADER_BYTES, usize::MAX) {
-            Ok(Some((records, _))) => Ok(records),
-            Ok(None) => Ok(self.rows_into(number)?),
-            Err(error) if is_damage(&error) => Ok(self.rows_into(number)?),
-            Err(error) => Err(error.into()),
-        }
-    }
-
-    /// Returns all index rows that point into an extent.
-    pub(super) fn rows_into(&self, number: u64) -> Result<Records, BackendError> {
-        let (mut found, mut after) = (Vec::new(), None);
-        loop {
-            let IndexPage { found: page, last: next, .. } = self.page_into(number, after.as_ref())?;
-            found.extend(page);
-            if next.is_none() {
-                return Ok(found);
-            }
-            after = next;
-        }
-    }
-
-    /// Searches the next page of index rows for those that point into an extent.
-    fn page_into(&self, number: u64, after: Option<&Hash>) -> Result<IndexPage, BackendError> {
-        let page = self.page(b'L', after, PAGE_ROWS)?;
-        let (rows, last) = (page.len(), page.last().map(|(last, _)| *last));
-        let mut found = Vec::new();
-        for (hash, value) in page {
-            let at = rows::read_location(&value)?;
-            if at.extent == number {
-                found.push((hash, at));
-            }
-        }
-        Ok(IndexPage { found, rows, last })
+        listing.next = page.last().map_or(ListingCursor::End, |(last, _)| ListingCursor::Row(Some(*last)));
+        Ok(page.len() as u64 * ROW_BYTES)
     }
 }
 
@@ -200,4 +147,17 @@ pub(super) fn open_with_header(
     file.read_exact_at(&mut header, 0)?;
     let DecodedHeader::Known(header) = ExtentHeader::decode(&header) else { return Ok(None) };
     Ok(Some((file, header)))
+}
+
+impl Chunks {
+    /// Returns the records of an extent. Reads them from the extent, or from the whole index if the extent's header or a part
+    /// of it cannot be read.
+    pub(super) fn records_of(&self, number: u64) -> Result<Records, ChunkError> {
+        match scan_records(&self.disks, number, EXTENT_HEADER_BYTES, usize::MAX) {
+            Ok(Some((records, _))) => Ok(records),
+            Ok(None) => Ok(self.index.rows_into(number)?),
+            Err(error) if is_damage(&error) => Ok(self.index.rows_into(number)?),
+            Err(error) => Err(error.into()),
+        }
+    }
 }

@@ -309,7 +309,7 @@ async fn a_missing_extent() {
         fs::remove_dir_all(machine.path("extents")).unwrap();
         let (_folder, storage) = machine.open().await;
         let storage = storage.unwrap();
-        let found = (storage.chunks.missing_count(), storage.chunks.healing().bad);
+        let found = (storage.chunks.missing_count(), storage.chunks.index.health().healing().bad);
         assert_eq!(found, (1, u64::from(!is_killed)));
     }
 }

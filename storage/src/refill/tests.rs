@@ -127,11 +127,11 @@ async fn searched_after_a_restart() {
     fs::write(&segment, bytes).unwrap();
     refill.pass(&CancellationToken::new()).await.unwrap();
     assert_eq!((held(&refill), refill.chunks.refused()), (vec![1, 2, 4], Some(5..=5)));
-    assert_eq!(refill.chunks.missing(None, 9).unwrap(), [hash(3)]);
+    assert_eq!(refill.chunks.index.missing(None, 9).unwrap(), [hash(3)]);
 
     refill.chunks.put(hash(3), &content(3).into(), Purpose::Repair).unwrap();
     refill.chunks.sync().unwrap();
-    refill.chunks.lock().settle(&[hash(3)]).unwrap();
+    refill.chunks.index.lock().settle(&[hash(3)]).unwrap();
     refill.log.close().await.unwrap();
     // A node does not start with a damaged log.
     fs::write(&segment, intact).unwrap();

@@ -69,7 +69,7 @@ impl Repair {
 }
 
 fn read_page(chunks: &Chunks, after: Option<Hash>) -> Result<Page, ChunkError> {
-    let missing = chunks.missing_lengths(after, PAGE_CHUNKS)?;
+    let missing = chunks.index.missing_lengths(after, PAGE_CHUNKS)?;
     let (last, is_full) = (missing.last().map(|(last, _)| *last), missing.len() == PAGE_CHUNKS);
     let (mut held, mut absent) = (Vec::new(), AbsentChunks::new());
     for (hash, length) in missing {

@@ -100,7 +100,7 @@ async fn again_until_all_is_there() {
     };
     tokio::time::timeout(TEST_TIMEOUT, all).await.unwrap();
     assert!(began.elapsed() < BACK_OFF.0, "{:?}", began.elapsed());
-    assert_eq!((chunks.healing().fetched, chunks.has(&unwanted.0).unwrap()), (30, false));
+    assert_eq!((chunks.index.health().healing().fetched, chunks.has(&unwanted.0).unwrap()), (30, false));
     shutdown.cancel();
     task.await.unwrap();
 }
@@ -174,15 +174,15 @@ async fn a_full_disk_takes_hash_lists() {
     let fixture = Fixture::new();
     fixture.faults.free.store(9000, Ordering::Relaxed);
     let chunks = fixture.open();
-    chunks.lock().replayed();
+    chunks.index.lock().replayed();
     let content = chunk(1, 700);
     let list = Hash::join(&[content.0]);
     fixture.reference(&chunks, 1, &[Hash::of(&list)], 1);
-    assert!(!chunks.may_free());
+    assert!(!chunks.index.may_free());
     let source =
         HalfSource { contents: [(Hash::of(&list), list), content.clone()].into(), unwanted: chunk(2, 9) };
     let repair = run(fixture.world.clone(), chunks.clone(), Arc::new(source), CancellationToken::new());
     tokio::time::timeout(TEST_TIMEOUT, repair).await.unwrap_err();
-    assert!(chunks.may_free());
-    assert_eq!(chunks.missing(None, 9).unwrap(), [content.0]);
+    assert!(chunks.index.may_free());
+    assert_eq!(chunks.index.missing(None, 9).unwrap(), [content.0]);
 }

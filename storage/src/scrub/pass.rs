@@ -84,7 +84,7 @@ async fn index(scrub: &Scrub, pace: &mut Pace) -> Result<(), Interruption> {
     let mut after = None;
     loop {
         let looked = scrub.blocking(move |scrub| {
-            let page = scrub.chunks.referenced(after, STEP_CHUNKS)?;
+            let page = scrub.chunks.index.referenced(after, STEP_CHUNKS)?;
             page.iter().try_for_each(|hash| scrub.chunks.is_missing(hash).map(drop))?;
             Ok::<_, BackendError>(page)
         });

@@ -197,7 +197,7 @@ async fn flipped_bits_heal() {
     store(&machine, &scrub, 4, &contents);
     let node = machine.run(scrub);
     node.pass().await;
-    assert_eq!(node.scrub.chunks.healing(), extents::Healing::default());
+    assert_eq!(node.scrub.chunks.index.health().healing(), extents::Healing::default());
     let extent = "/node/extents/000000000001.extent";
     machine.flip(extent, &contents[1].1[500..600]);
     machine.flip(extent, contents[2].0.as_bytes());
@@ -205,14 +205,14 @@ async fn flipped_bits_heal() {
     machine.backend.write(vec![(row.into(), None)]).unwrap();
     node.pass().await;
     node.until("the chunks", |scrub| scrub.chunks.missing_count() == 0).await;
-    let healing = node.scrub.chunks.healing();
+    let healing = node.scrub.chunks.index.health().healing();
     assert_eq!((healing.bad, healing.healed, healing.missing_bytes), (3, 3, 0));
     assert_eq!((healing.fetched, healing.fetched_bytes), (3, 3 * MIB as u64));
     for (hash, data) in &contents {
         assert_eq!(node.scrub.chunks.get_checked(hash).unwrap().as_ref(), Some(data));
     }
     node.pass().await;
-    assert_eq!(node.scrub.chunks.healing().bad, 3, "nothing else is bad");
+    assert_eq!(node.scrub.chunks.index.health().healing().bad, 3, "nothing else is bad");
 }
 
 /// 12 MiB at 1 MiB per second take twelve seconds, and a pass begins every minute. A pass that is interrupted halfway resumes there after a
@@ -273,16 +273,20 @@ async fn what_is_missing_is_known() {
     sleep(STEP_TIMEOUT / 2).await;
     commit(&machine, &scrub, 5, &contents[1..]);
     sleep(STEP_TIMEOUT / 2).await;
-    let healing = scrub.chunks.healing();
+    let healing = scrub.chunks.index.health().healing();
     assert_eq!((scrub.chunks.missing_count(), healing.missing_bytes), (3, 2 * MIB as u64 + 100));
     assert_eq!((healing.idle, healing.bad), (STEP_TIMEOUT, 0));
     drop(scrub);
     machine.disk.kill();
     let node = machine.start().await;
-    assert_eq!(node.scrub.chunks.healing().missing_bytes, 2 * MIB as u64 + 100, "also after a restart");
+    assert_eq!(
+        node.scrub.chunks.index.health().healing().missing_bytes,
+        2 * MIB as u64 + 100,
+        "also after a restart"
+    );
     node.until("the chunks", |scrub| scrub.chunks.missing_count() == 0).await;
     let expected = extents::Healing { fetched: 3, fetched_bytes: 2 * MIB as u64 + 100, ..Default::default() };
-    assert_eq!(node.scrub.chunks.healing(), expected);
+    assert_eq!(node.scrub.chunks.index.health().healing(), expected);
 }
 
 /// A damaged snapshot is replaced by a new one built from the catalogue: by a pass, or at once if another node could not use it.

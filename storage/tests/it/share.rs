@@ -23,8 +23,8 @@ const NODE: u64 = 0;
 fn open(world: &World, rows: &Arc<Rows>) -> Copies {
     let chunks = Chunks::open(world, Path::new("/extents"), rows.clone(), Config::new(0, false)).unwrap();
     let catalogue = Arc::new(Catalogue::open(rows.clone(), chunks.clone()).unwrap());
-    chunks.lock().assume(NODE, Provision::default()).unwrap();
-    chunks.lock().replayed();
+    chunks.index.lock().assume(NODE, Provision::default()).unwrap();
+    chunks.index.lock().replayed();
     Copies { node: NODE, catalogue, chunks }
 }
 
@@ -101,7 +101,7 @@ fn missing_and_surplus_follow_references_and_placement() {
 
 fn check_and_drop(node: &Copies, files: &BTreeMap<String, (Hash, u64)>, seed: u64) {
     let (chunks, placement) = (&node.chunks, node.catalogue.placement());
-    while chunks.lock().reconcile_some().unwrap() {}
+    while chunks.index.lock().reconcile_some().unwrap() {}
     let shards = placement.shards_of(NODE);
     let named: BTreeSet<Hash> = files.values().map(|(hash, _)| *hash).collect();
     let is_common =
@@ -111,7 +111,7 @@ fn check_and_drop(node: &Copies, files: &BTreeMap<String, (Hash, u64)>, seed: u6
     surplus.retain(|hash| chunks.has(hash).unwrap());
 
     // Without repair, a chunk that has arrived stays among the missing ones.
-    let missing = chunks.missing(None, 100).unwrap();
+    let missing = chunks.index.missing(None, 100).unwrap();
     assert!(missing.iter().all(|hash| wanted.contains(hash)), "seed {seed}");
     assert!(wanted.iter().all(|hash| missing.contains(hash) || chunks.has(hash).unwrap()), "seed {seed}");
     let common = missing.iter().filter(|hash| is_common(hash)).count();
@@ -121,7 +121,7 @@ fn check_and_drop(node: &Copies, files: &BTreeMap<String, (Hash, u64)>, seed: u6
         "seed {seed}"
     );
 
-    let (stored, counted) = (chunks.disks.stored_bytes(), chunks.surplus_bytes());
+    let (stored, counted) = (chunks.disks.stored_bytes(), chunks.index.surplus_bytes());
     let dropped = node.begin_drop(None).unwrap().map(|mut round| {
         round.confirmed(1, &[]);
         assert_eq!(node.finish_drop(&round).unwrap(), []);
@@ -129,5 +129,9 @@ fn check_and_drop(node: &Copies, files: &BTreeMap<String, (Hash, u64)>, seed: u6
         node.finish_drop(&round).unwrap()
     });
     assert_eq!(dropped.unwrap_or_default(), surplus, "seed {seed}");
-    assert_eq!((stored - chunks.disks.stored_bytes(), chunks.surplus_bytes()), (counted, 0), "seed {seed}");
+    assert_eq!(
+        (stored - chunks.disks.stored_bytes(), chunks.index.surplus_bytes()),
+        (counted, 0),
+        "seed {seed}"
+    );
 }

@@ -101,13 +101,13 @@ fn lacking_on_majority(configs: &[Vec<u64>], reports: &[NodeReport]) -> Option<u
 /// Releases old records until `bytes` are on their way back, beginning with the bucket that frees most.
 async fn release(lead: &Lead, mut bytes: u64, term: u64) -> Result<(), TrimError> {
     let (before, snapshots) =
-        (lead.node.chunks.released_bytes(), read(lead, |catalogue, _| catalogue.snapshots()).await?);
+        (lead.node.chunks.index.released_bytes(), read(lead, |catalogue, _| catalogue.snapshots()).await?);
     // What a removed snapshot is still releasing may be enough.
     if snapshots.iter().any(|snapshot| snapshot.is_removed) {
         return Ok(());
     }
     let releasable = read(lead, |catalogue, chunks| catalogue.releasable(chunks)).await?;
-    bytes = bytes.saturating_sub(lead.node.chunks.released_bytes() - before);
+    bytes = bytes.saturating_sub(lead.node.chunks.index.released_bytes() - before);
     if !(1..=releasable.bytes()).contains(&bytes) {
         return Ok(());
     }
@@ -136,15 +136,15 @@ async fn release(lead: &Lead, mut bytes: u64, term: u64) -> Result<(), TrimError
 /// Releases the oldest records of a bucket until `bytes` are freed, and returns how many were. Apply counts the sizes of records, so it
 /// is asked again if they shared their chunks.
 async fn trim(lead: &Lead, bucket: &str, bytes: u64, margin: u64, term: u64) -> Result<u64, TrimError> {
-    let (before, mut freed) = (lead.node.chunks.released_bytes(), 0);
+    let (before, mut freed) = (lead.node.chunks.index.released_bytes(), 0);
     loop {
         let at_least = v1::Usage { records: 0, bytes: bytes + margin - freed };
         let released = propose(lead, early_trim(bucket, at_least), term).await?;
-        while read(lead, |_, chunks| chunks.is_dereferencing()).await? {
-            lead.node.chunks.suspend_deferring();
+        while read(lead, |_, chunks| chunks.index.is_dereferencing()).await? {
+            lead.node.chunks.index.suspend_deferring();
             sleep(DEREFERENCE_POLL_INTERVAL).await;
         }
-        freed = lead.node.chunks.released_bytes() - before;
+        freed = lead.node.chunks.index.released_bytes() - before;
         let is_empty = released.dropped.unwrap_or_default().bytes < at_least.bytes;
         let is_done = if released.more { freed >= bytes + margin } else { freed >= bytes || is_empty };
         if is_done {

@@ -58,7 +58,7 @@ async fn gather(context: &WriteContext, content: &Content, leader: u64) -> Resul
                 chunks.await_arriving(blocking, stock.missing.into_iter().collect()).await.map_err(failed)?;
             // One of them may be the short end of the file.
             let Some(whole) = missing.len().checked_sub(1) else { continue };
-            chunks.takes_bulk((whole * CHUNK_BYTES) as u64 + 1, 0).map_err(no_room)?;
+            chunks.index.bulk_room().takes_bulk((whole * CHUNK_BYTES) as u64 + 1, 0).map_err(no_room)?;
         }
         if !fetch(context, leader, &missing).await.map_err(failed)? {
             missing.truncate(HAVE_HASHES);

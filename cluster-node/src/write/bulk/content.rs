@@ -105,7 +105,7 @@ impl Content {
             stock.missing.extend(chunks.pin(step)?);
             for hash in step {
                 *stock.counts.entry(Shard::of(hash)).or_default() += 1;
-                if !chunks.is_referenced(hash)? {
+                if !chunks.index.is_referenced(hash)? {
                     *stock.unnamed.entry(Shard::of(hash)).or_default() += 1;
                 }
             }

@@ -116,10 +116,10 @@ impl BulkSeal<'_> {
         let (own, others): (Vec<Shard>, Vec<Shard>) =
             held.partition(|shard| self.quorum.assignees(**shard).contains(&leader));
         let passing = others.iter().map(|shard| stock.counts[shard] * CHUNK_BYTES as u64).sum::<u64>()
-            + chunks.surplus_bytes();
+            + chunks.index.surplus_bytes();
         for (shards, passing) in [(own, passing), (others, 0)] {
             if !stock.unnamed.is_empty() {
-                chunks.takes_bulk(0, passing).map_err(confirm::no_room)?;
+                chunks.index.bulk_room().takes_bulk(0, passing).map_err(confirm::no_room)?;
             }
             tally.confirm(leader, &shards);
         }

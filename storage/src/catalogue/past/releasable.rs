@@ -95,8 +95,8 @@ impl Sampler<'_> {
                 }
                 bytes = std::mem::take(&mut self.skipped);
             }
-            let owners = if self.chunks.has(hash)? || !self.chunks.is_assigned(hash) {
-                self.chunks.owners(hash, OWNERS_PER_SAMPLE)?
+            let owners = if self.chunks.has(hash)? || !self.chunks.index.is_assigned(hash) {
+                self.chunks.index.owners(hash, OWNERS_PER_SAMPLE)?
             } else {
                 Vec::new()
             };

@@ -28,7 +28,7 @@ fn collect(index: u64, number: u64) -> Entry {
 fn freed_with_the_file() {
     let fixture = Fixture::new();
     let chunks = fixture.open();
-    chunks.lock().replayed();
+    chunks.index.lock().replayed();
     let catalogue = Catalogue::open(fixture.backend.clone(), chunks.clone()).unwrap();
     let names = ["files/a", "files/b", "files/c"];
     let held_after = |entry: Entry| {

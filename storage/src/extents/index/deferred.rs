@@ -15,8 +15,8 @@ use gossamer_records::limits::CATALOGUE_CACHE_BYTES;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use super::IndexGuard;
-use crate::extents::{Chunks, locked, rows};
+use super::{Index, IndexGuard};
+use crate::extents::{locked, rows};
 use crate::kv::backend::BackendError;
 use crate::kv::transaction::Transaction;
 
@@ -27,7 +27,7 @@ const EXACT_TIME: Duration = Duration::from_secs(60);
 
 /// The chunks that have a D row.
 #[derive(Default)]
-pub(in crate::extents) struct Deferred {
+pub(super) struct Deferred {
     /// Changes only under the index lock.
     count: AtomicU64,
     due: Notify,
@@ -35,18 +35,18 @@ pub(in crate::extents) struct Deferred {
 }
 
 impl Deferred {
-    pub(in crate::extents) fn add(&self, chunks: usize) {
-        self.count.fetch_add(chunks as u64, Ordering::Relaxed);
+    pub(super) fn add(&self) {
+        self.count.fetch_add(1, Ordering::Relaxed);
         self.due.notify_one();
     }
 
-    pub(in crate::extents) fn clear(&self) {
+    pub(super) fn clear(&self) {
         self.count.store(0, Ordering::Relaxed);
     }
 }
 
-impl Chunks {
-    /// Defers nothing for a while, so that [`Chunks::is_dereferencing`] becomes false even while files are deleted.
+impl Index {
+    /// Defers nothing for a while, so that [`Index::is_dereferencing`] becomes false even while files are deleted.
     pub fn suspend_deferring(&self) {
         *locked(&self.deferred.suspended_at) = Some(Instant::now());
     }
@@ -56,7 +56,7 @@ impl Chunks {
         self.deferred.count.load(Ordering::Relaxed) > 0
     }
 
-    /// Signals that [`Chunks::tag_deferred`] has work.
+    /// Signals that [`Index::tag_deferred`] has work.
     pub(crate) fn deferred_due(&self) -> &Notify {
         &self.deferred.due
     }
@@ -90,20 +90,16 @@ impl Chunks {
 
 impl IndexGuard<'_> {
     /// Notes a chunk that has lost a reference, unless it is better looked at now. Returns whether it was noted.
-    pub(in crate::extents) fn try_defer(
-        &self,
-        txn: &mut Transaction<'_>,
-        hash: &Hash,
-    ) -> Result<bool, BackendError> {
-        let is_deferred = self.index.backend.row_bytes() >= Some(LARGE_CATALOGUE_BYTES)
-            && locked(&self.index.deferred.suspended_at).is_none_or(|at| at.elapsed() >= EXACT_TIME)
+    pub(super) fn try_defer(&self, txn: &mut Transaction<'_>, hash: &Hash) -> Result<bool, BackendError> {
+        let is_deferred = self.backend.row_bytes() >= Some(LARGE_CATALOGUE_BYTES)
+            && locked(&self.deferred.suspended_at).is_none_or(|at| at.elapsed() >= EXACT_TIME)
             // With a placement, the other references decide whether this node wants the chunk.
-            && !self.index.is_placed()
+            && !self.is_placed()
             // A deleted file must stop counting as damaged.
             && txn.get(&rows::key(b'M', hash))?.is_none();
         if is_deferred && txn.get(&rows::key(b'D', hash))?.is_none() {
             txn.set(rows::of(b'D', hash), Bytes::new());
-            self.index.deferred.add(1);
+            self.deferred.add();
         }
         Ok(is_deferred)
     }

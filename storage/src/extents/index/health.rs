@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use crate::extents::locked;
 use crate::extents::rows::Missing;
-use crate::extents::{Chunks, locked};
 
 /// Counters kept in memory. Those of missing chunks change only under the index lock.
 #[derive(Default)]
-pub(in crate::extents) struct Health {
+pub struct Health {
     /// Number of M rows.
     missing: AtomicU64,
     /// Number of those that are not bulk.
@@ -53,7 +53,7 @@ impl Health {
     }
 
     /// Notes that a chunk is missing.
-    pub(in crate::extents) fn lose(&self, chunk: Missing) {
+    pub(super) fn lose(&self, chunk: Missing) {
         self.missing_common.fetch_add(u64::from(!chunk.is_bulk), Ordering::Relaxed);
         self.missing_bytes.fetch_add(u64::from(chunk.length), Ordering::Relaxed);
         if self.missing.fetch_add(1, Ordering::Relaxed) == 0 {
@@ -62,7 +62,7 @@ impl Health {
     }
 
     /// Stops counting a chunk as missing: it is not needed any more, or it is held again.
-    pub(in crate::extents) fn remove_missing(&self, chunk: Missing) {
+    pub(super) fn remove_missing(&self, chunk: Missing) {
         self.missing_common.fetch_sub(u64::from(!chunk.is_bulk), Ordering::Relaxed);
         self.missing.fetch_sub(1, Ordering::Relaxed);
         self.missing_bytes.fetch_sub(u64::from(chunk.length), Ordering::Relaxed);
@@ -70,50 +70,47 @@ impl Health {
     }
 
     /// Notes that a missing chunk is held again and durable.
-    pub(in crate::extents) fn regain(&self, chunk: Missing) {
+    pub(super) fn regain(&self, chunk: Missing) {
         self.remove_missing(chunk);
         *locked(&self.moved) = Some(Instant::now());
     }
 
     /// Resets the counters before missing chunks are counted at startup.
-    pub(in crate::extents) fn recount(&self) {
+    pub(super) fn recount(&self) {
         self.missing_common.store(0, Ordering::Relaxed);
         self.missing.store(0, Ordering::Relaxed);
         self.missing_bytes.store(0, Ordering::Relaxed);
     }
 
     /// Notes that nothing is missing any more. Damaged chunks are either not needed or will be found missing again.
-    pub(in crate::extents) fn reset(&self) {
+    pub(super) fn reset(&self) {
         self.recount();
         self.healed.store(self.bad.load(Ordering::Relaxed), Ordering::Relaxed);
     }
 
     /// Notes that the bytes of a chunk are damaged. `wanted` says whether a record names it.
-    pub(in crate::extents) fn found_bad(&self, wanted: bool) {
+    pub(super) fn found_bad(&self, wanted: bool) {
         self.bad.fetch_add(1, Ordering::Relaxed);
         self.healed.fetch_add(u64::from(!wanted), Ordering::Relaxed);
     }
-}
 
-impl Chunks {
     /// Returns the state of the node's chunks.
     pub fn healing(&self) -> Healing {
-        let health = &self.counts.health;
         let count = |number: &AtomicU64| number.load(Ordering::Relaxed);
-        let idle = locked(&health.moved).filter(|_| health.missing() > 0).map(|moved| moved.elapsed());
+        let idle = locked(&self.moved).filter(|_| self.missing() > 0).map(|moved| moved.elapsed());
         Healing {
-            missing_bytes: count(&health.missing_bytes),
-            fetched: count(&health.fetched),
-            fetched_bytes: count(&health.fetched_bytes),
-            bad: count(&health.bad),
-            healed: count(&health.healed),
+            missing_bytes: count(&self.missing_bytes),
+            fetched: count(&self.fetched),
+            fetched_bytes: count(&self.fetched_bytes),
+            bad: count(&self.bad),
+            healed: count(&self.healed),
             idle: idle.unwrap_or_default(),
         }
     }
 
     /// Notes that a missing chunk was fetched from another node.
     pub(crate) fn fetched(&self, bytes: u64) {
-        self.counts.health.fetched.fetch_add(1, Ordering::Relaxed);
-        self.counts.health.fetched_bytes.fetch_add(bytes, Ordering::Relaxed);
+        self.fetched.fetch_add(1, Ordering::Relaxed);
+        self.fetched_bytes.fetch_add(bytes, Ordering::Relaxed);
     }
 }

@@ -7,12 +7,12 @@
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 
-use crate::extents::Chunks;
+use super::Index;
 
 /// Lasts until it is dropped.
-pub struct BackupHold(Weak<Chunks>);
+pub struct BackupHold(Weak<Index>);
 
-impl Chunks {
+impl Index {
     /// Keeps every chunk that a record names from now on, even if that record is dropped.
     pub fn hold(self: &Arc<Self>) -> BackupHold {
         let _guard = self.lock();
@@ -20,16 +20,16 @@ impl Chunks {
         BackupHold(Arc::downgrade(self))
     }
 
-    pub(in crate::extents) fn is_held(&self) -> bool {
-        self.counts.backup_holds.load(Ordering::Relaxed) > 0 && !self.outlook().needs_collect
+    pub(in crate::extents) fn has_backup_hold(&self) -> bool {
+        self.counts.backup_holds.load(Ordering::Relaxed) > 0
     }
 }
 
 impl Drop for BackupHold {
     fn drop(&mut self) {
-        if let Some(chunks) = self.0.upgrade() {
-            let guard = chunks.lock();
-            chunks.counts.backup_holds.fetch_sub(1, Ordering::Relaxed);
+        if let Some(index) = self.0.upgrade() {
+            let guard = index.lock();
+            index.counts.backup_holds.fetch_sub(1, Ordering::Relaxed);
             // An idle cluster proposes no further Collect.
             guard.held.wake_collect();
         }

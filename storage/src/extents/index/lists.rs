@@ -7,12 +7,12 @@ use bytes::Bytes;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
 
-use super::IndexGuard;
 use super::references::Class;
+use super::{Index, IndexGuard};
+use crate::extents::Owner;
 use crate::extents::lock::yield_lock;
 use crate::extents::rows::{self, ListProgress};
-use crate::extents::{ChunkError, Chunks, Owner};
-use crate::kv::backend::BackendError;
+use crate::kv::backend::{BackendError, after};
 use crate::kv::transaction::Transaction;
 
 /// Number of hashes in one transaction. It holds the index lock, so apply waits for it.
@@ -20,20 +20,18 @@ const STEP_HASHES: usize = 1024;
 /// Number of lists in one page.
 const PAGE_LISTS: usize = 256;
 
-impl Chunks {
-    /// Processes all hash lists that can be processed. A list can be expanded only if its chunk is held. Returns how many were finished.
-    pub(crate) fn expand(&self) -> Result<usize, ChunkError> {
-        let mut finished = 0;
+impl Index {
+    /// Visits the keys and values of the rows of all lists whose references have to be added or removed.
+    pub(in crate::extents) fn for_each_list<E: From<BackendError>>(
+        &self,
+        mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), E>,
+    ) -> Result<(), E> {
         let mut from = Bytes::from_static(b"X");
         loop {
             let page = self.backend.scan(&from, &rows::end(b'X'), PAGE_LISTS)?;
-            let Some((last, _)) = page.last() else { return Ok(finished) };
-            // The smallest key larger than `last`.
-            from = [last.as_ref(), &[0]].concat().into();
-            for (key, _) in &page {
-                let (owner, list) = rows::owner_and_list(key)?;
-                finished += usize::from(self.process_list(owner, &list)?);
-            }
+            let Some((last, _)) = page.last() else { return Ok(()) };
+            from = after(last);
+            page.iter().try_for_each(|(key, value)| visit(key, value))?;
         }
     }
 
@@ -57,35 +55,11 @@ impl Chunks {
         Ok(lists.iter().any(|(_, state)| is_released(state)) || self.has_deferred())
     }
 
-    /// Returns the hashes in one chunk of a hash list, or none if this node lacks it.
-    pub fn listed_in(&self, list: &Hash) -> Result<Vec<Hash>, ChunkError> {
-        match self.get_checked(list) {
-            Err(ChunkError::Corrupt(_)) => Ok(Vec::new()),
-            held => Ok(held?.and_then(|content| Hash::list(&content).ok()).unwrap_or_default()),
-        }
-    }
-
-    fn process_list(&self, owner: Owner, list: &Hash) -> Result<bool, ChunkError> {
-        let held = match self.get_checked(list) {
-            Ok(held) => held,
-            // The damaged list was dropped and will be fetched again.
-            Err(ChunkError::Corrupt(_)) => None,
-            Err(error) => return Err(error),
-        };
-        let Some(content) = held else {
-            return Ok(self.is_being_dereferenced(owner, list)? && self.dereference_lost_list(owner, list)?);
-        };
-        let hashes = Hash::list(&content).unwrap_or_else(|error| {
-            tracing::error!(%list, %error, "a chunk that a record uses as a hash list is not one");
-            Vec::new()
-        });
-        while self.lock().advance_list(owner, list, &hashes)? {
-            yield_lock();
-        }
-        Ok(true)
-    }
-
-    fn is_being_dereferenced(&self, owner: Owner, list: &Hash) -> Result<bool, BackendError> {
+    pub(in crate::extents) fn is_being_dereferenced(
+        &self,
+        owner: Owner,
+        list: &Hash,
+    ) -> Result<bool, BackendError> {
         let state = self.backend.get(&rows::list(owner, list))?;
         Ok(matches!(
             state.map(|value| rows::read_list_progress(&value)).transpose()?,
@@ -94,7 +68,11 @@ impl Chunks {
     }
 
     /// Removes all references of an owner whose list was lost after it had been expanded. Searches all references.
-    fn dereference_lost_list(&self, owner: Owner, list: &Hash) -> Result<bool, BackendError> {
+    pub(in crate::extents) fn dereference_lost_list(
+        &self,
+        owner: Owner,
+        list: &Hash,
+    ) -> Result<bool, BackendError> {
         let mut from = Bytes::from_static(b"R");
         loop {
             let guard = self.lock();
@@ -129,7 +107,7 @@ impl IndexGuard<'_> {
         hashes: &[Hash],
     ) -> Result<bool, BackendError> {
         let key = rows::list(owner, list);
-        let mut txn = Transaction::new(&*self.index.backend);
+        let mut txn = Transaction::new(&*self.backend);
         let Some(state) = txn.get(&key)? else { return Ok(false) };
         let (ListProgress::Reference(done) | ListProgress::Dereference(done)) =
             rows::read_list_progress(&state)?;
@@ -147,23 +125,17 @@ impl IndexGuard<'_> {
         // Cannot overflow, because a list chunk has at most HASHES_PER_CHUNK hashes.
         let done = done + part.len() as u32;
         if more {
-            txn.set(
-                key,
-                rows::list_progress(if adding {
-                    ListProgress::Reference(done)
-                } else {
-                    ListProgress::Dereference(done)
-                }),
-            );
+            let progress = if adding { ListProgress::Reference } else { ListProgress::Dereference };
+            txn.set(key, rows::list_progress(progress(done)));
         } else {
             txn.remove(key);
             if !adding {
                 self.dereference_one(&mut txn, owner, list)?;
             }
         }
-        self.index.backend.write(txn.into_batch())?;
+        self.backend.write(txn.into_batch())?;
         if adding && !more {
-            self.index.counts.unexpanded.fetch_sub(1, Ordering::Relaxed);
+            self.counts.unexpanded.fetch_sub(1, Ordering::Relaxed);
             self.held.wake_collect();
         }
         Ok(more)

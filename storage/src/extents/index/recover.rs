@@ -1,4 +1,4 @@
-//! Opens the extents and updates the index to match them.
+//! Updates the index to match the extents: at the start, and when a chunk disk comes or goes.
 //!
 //! A chunk disk is always opened as after a crash, because it may have failed while the node stopped cleanly.
 
@@ -10,343 +10,312 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
 
-use super::{Loss, is_damage};
-use crate::extents::disk::{Disk, Slot};
+use super::locations::Loss;
+use super::{Index, PAGE_ROWS};
+use crate::extents::disk::{Disk, Slot, is_damage};
 use crate::extents::disk_set::ChunkDisk;
 use crate::extents::lock::yield_lock;
 use crate::extents::record::{EXTENT_HEADER_BYTES, ExtentHeader, Location};
 use crate::extents::rows::{self, ListProgress};
 use crate::extents::scan::Scan;
 use crate::extents::survey::Survey;
-use crate::extents::{ChunkError, Chunks, locked};
+use crate::extents::{ChunkError, locked};
 use crate::kv::backend::{BackendError, Batch};
 
-/// Number of rows in one batch or page.
-const PAGE_ROWS: usize = 1024;
-
-impl Chunks {
-    pub(in crate::extents) fn recover(
-        &self,
-        disks: &[ChunkDisk],
-        after_crash: bool,
-    ) -> Result<(), ChunkError> {
-        self.disks.folder().files.create_dir_durably(&self.disks.folder().dir)?;
-        let watermark = self.watermark(Slot::FOLDER)?;
-        let (mut surveys, mut unknown) =
-            (vec![Survey::take(self.disks.folder(), watermark, after_crash)?], Vec::new());
-        let stamps = self.take_stamps()?;
-        for new in disks {
-            if stamps.get(&rows::stamp_key(new.slot)) == Some(&rows::number(new.last_stamp)) {
-                let disk = self.disks.insert(new);
-                surveys.extend(disk.absorb_failure(Survey::take(&disk, self.watermark(new.slot)?, true))?);
-            } else {
-                unknown.push(new);
-            }
-        }
-        if self.drop_lost(&surveys)? > 0 {
-            // An earlier record of such a chunk may still be whole.
-            surveys.iter_mut().for_each(|survey| survey.has_lost_rows = true);
-        }
-        for survey in &surveys {
-            if survey.disk.absorb_failure(self.index_disk(survey))?.is_some()
-                && let Some(new) = disks.iter().find(|new| new.slot == survey.disk.slot)
-            {
-                self.begin_use(&survey.disk, new.stamp)?;
-            }
-        }
-        // The dropped rows must not reappear if this process is killed: new extents may reuse the numbers to which they point.
-        self.backend.flush()?;
-        self.count_rows()?;
-        if watermark.is_none() && self.referenced(None, 1)?.is_empty() {
-            let all = self.disks.stored_bytes();
-            locked(&self.unreferenced).set(all);
+pub(in crate::extents) fn recover(
+    index: &Index,
+    disks: &[ChunkDisk],
+    after_crash: bool,
+) -> Result<(), ChunkError> {
+    index.disks.folder().files.create_dir_durably(&index.disks.folder().dir)?;
+    let watermark = read_watermark(index, Slot::FOLDER)?;
+    let (mut surveys, mut unknown) =
+        (vec![Survey::take(index.disks.folder(), watermark, after_crash)?], Vec::new());
+    let stamps = take_stamps(index)?;
+    for new in disks {
+        if stamps.get(&rows::stamp_key(new.slot)) == Some(&rows::number(new.last_stamp)) {
+            let disk = index.disks.insert(new);
+            surveys.extend(disk.absorb_failure(Survey::take(
+                &disk,
+                read_watermark(index, new.slot)?,
+                true,
+            ))?);
         } else {
-            self.count_unreferenced()?;
+            unknown.push(new);
         }
-        unknown.into_iter().try_for_each(|new| self.attach(new))?;
-        self.forget_disks()
     }
-
-    /// Adds the chunks of a disk of which the index has no row.
-    fn recover_new(&self, disk: &Arc<Disk>, stamp: u64) -> Result<(), ChunkError> {
-        let survey = Survey { is_late: true, ..Survey::take(disk, None, true)? };
-        // A chunk may be confirmed as soon as it has a row.
-        survey.sync()?;
-        let mark = self.disks.disk_mark();
-        self.index_disk(&survey)?;
-        // Its records of chunks that another disk has are dead from now on, so those must be durable there.
-        if self.disks.sync_since(mark).is_err() {
-            disk.fail(&io::ErrorKind::NotFound.into());
-            return self.disks.check();
+    if drop_lost(index, &surveys)? > 0 {
+        // An earlier record of such a chunk may still be whole.
+        surveys.iter_mut().for_each(|survey| survey.has_lost_rows = true);
+    }
+    for survey in &surveys {
+        if survey.disk.absorb_failure(index_disk(index, survey))?.is_some()
+            && let Some(new) = disks.iter().find(|new| new.slot == survey.disk.slot)
+        {
+            begin_use(index, &survey.disk, new.stamp)?;
         }
-        Ok(self.begin_use(disk, stamp)?)
     }
+    // The dropped rows must not reappear if this process is killed: new extents may reuse the numbers to which they point.
+    index.backend.flush()?;
+    count_rows(index)?;
+    if watermark.is_none() && index.referenced(None, 1)?.is_empty() {
+        let all = index.disks.stored_bytes();
+        locked(&index.unreferenced).set(all);
+    } else {
+        count_unreferenced(index)?;
+    }
+    unknown.into_iter().try_for_each(|new| attach(index, new))?;
+    forget_disks(index)
+}
 
-    fn begin_use(&self, disk: &Disk, stamp: u64) -> Result<(), BackendError> {
-        self.backend.write(vec![(rows::stamp_key(disk.slot), Some(rows::number(stamp)))])?;
-        disk.is_open.store(true, Ordering::Release);
+/// Adds the chunks of a disk of which the index has no row.
+fn recover_new(index: &Index, disk: &Arc<Disk>, stamp: u64) -> Result<(), ChunkError> {
+    let survey = Survey { is_late: true, ..Survey::take(disk, None, true)? };
+    // A chunk may be confirmed as soon as it has a row.
+    survey.sync()?;
+    let mark = index.disks.disk_mark();
+    index_disk(index, &survey)?;
+    // Its records of chunks that another disk has are dead from now on, so those must be durable there.
+    if index.disks.sync_since(mark).is_err() {
+        disk.fail(&io::ErrorKind::NotFound.into());
+        return index.disks.check();
+    }
+    Ok(begin_use(index, disk, stamp)?)
+}
+
+fn begin_use(index: &Index, disk: &Disk, stamp: u64) -> Result<(), BackendError> {
+    index.backend.write(vec![(rows::stamp_key(disk.slot), Some(rows::number(stamp)))])?;
+    disk.is_open.store(true, Ordering::Release);
+    Ok(())
+}
+
+/// Removes the stamps of all chunk disks from the index, because those that are absent now lose their rows.
+fn take_stamps(index: &Index) -> Result<BTreeMap<Bytes, Bytes>, BackendError> {
+    let rows = index.backend.scan(b"W", &rows::end(b'W'), usize::MAX)?;
+    let stamps: BTreeMap<_, _> =
+        rows.into_iter().filter(|(key, _)| matches!(key[..], [_, _, _, b's'])).collect();
+    if !stamps.is_empty() {
+        index.backend.write(stamps.keys().map(|key| (key.clone(), None)).collect())?;
+    }
+    Ok(stamps)
+}
+
+fn read_watermark(index: &Index, slot: Slot) -> Result<Option<(u64, u64)>, BackendError> {
+    index.backend.get(&rows::watermark_key(slot))?.map(|row| rows::read_watermark(&row)).transpose()
+}
+
+/// Adds the records that the index lacks, and makes the disk's extents durable.
+fn index_disk(index: &Index, survey: &Survey) -> Result<(), ChunkError> {
+    let Survey { ref disk, ref headers, indexed, durable_below, doubtful, .. } = *survey;
+    for (number, header) in headers.range(indexed.0.min(doubtful)..) {
+        let Some(header) = header else {
+            if *number >= doubtful {
+                // The last run died before the first sync of this extent, so it had not confirmed any of its chunks.
+                tracing::info!(extent = number, "the header of an extent did not reach the disk");
+                continue;
+            }
+            tracing::error!(extent = number, "the header of an extent is damaged: its chunks are lost");
+            continue;
+        };
+        let is_indexed = *number == indexed.0 && *number < doubtful;
+        let from = if is_indexed { indexed.1.max(EXTENT_HEADER_BYTES) } else { EXTENT_HEADER_BYTES };
+        let Some(mut records) = disk.inventory(header) else {
+            index_extent(index, survey, header, from, *number >= durable_below)?;
+            continue;
+        };
+        // Records before the watermark that the index lacks were freed, or dropped as damaged.
+        records.retain(|(_, at)| (at.extent, at.offset) >= indexed);
+        records
+            .chunks(PAGE_ROWS)
+            .try_for_each(|page| add_found(index, survey, page.iter().copied().collect()))?;
+    }
+    survey.sync()?;
+    let next =
+        headers.last_key_value().map_or_else(|| disk.slot.extent(1), |(number, _)| number + 1).max(indexed.0);
+    locked(&disk.layout).next = next;
+    Ok(index.backend.write(vec![disk.watermark_row()])?)
+}
+
+/// Drops rows that point beyond the end of an extent or to a missing one. In doubtful extents, also drops rows whose record
+/// is not whole. Returns their number, and counts the bytes of the others. [`index_extent`] voids the torn records.
+///
+/// The index survives a failed sync, and also a power loss followed by a kill, but the records may not. After a kill it may also
+/// contain rows of freed extents again, if their removal was still in memory.
+fn drop_lost(index: &Index, surveys: &[Survey]) -> Result<u64, ChunkError> {
+    let (mut dropped, mut crashed) = (0, 0u64);
+    index.for_each_row::<ChunkError>(b'L', |hash, value| {
+        let at = rows::read_location(value)?;
+        let Some(survey) = surveys.iter().find(|survey| survey.disk.slot == Slot::of(at.extent)) else {
+            index.lock().forget(&hash, &at, Loss::Crash)?;
+            dropped += 1;
+            return Ok(());
+        };
+        let end = locked(&survey.disk.layout).extents.get(&at.extent).map(|extent| extent.end);
+        if end.is_some() {
+            // Counted even if the record is dropped next, because that subtracts it again.
+            locked(&survey.disk.layout).gain(&at);
+        }
+        let within = end.is_some_and(|end| at.end() <= end);
+        let is_trusted =
+            at.extent < survey.doubtful || survey.synced.contains(&at.extent) || survey.disk.is_out();
+        // The rows of a disk that fails here are removed later.
+        if within && (is_trusted || survey.disk.absorb_failure(is_whole(index, &hash, &at))? != Some(false)) {
+            return Ok(());
+        }
+        // A record is written before its row, and no row survives a power loss. So this record was whole, and the disk has changed
+        // it since.
+        let loss = if survey.after_crash && end.is_none() { Loss::Crash } else { Loss::Disk };
+        if loss == Loss::Disk {
+            tracing::warn!(%hash, extent = at.extent, "a chunk of the index is not in its extent any more");
+        }
+        dropped += 1;
+        crashed += u64::from(loss == Loss::Crash);
+        index.lock().forget(&hash, &at, loss).map(drop)
+    })?;
+    if crashed > 0 {
+        tracing::info!(chunks = crashed, "freed chunks were in the index again, after a kill");
+    }
+    Ok(dropped)
+}
+
+/// Adds the records of one extent, from byte `from`, that the index lacks. If a chunk has two records, the later one counts: it was
+/// written because the earlier one was lost, damaged or being moved.
+fn index_extent(
+    index: &Index,
+    survey: &Survey,
+    header: &ExtentHeader,
+    from: u64,
+    check: bool,
+) -> Result<(), ChunkError> {
+    let number = survey.disk.slot.extent(header.number);
+    let file = survey.disk.file(number)?;
+    let mut scan = Scan::new(&*file, number, header.nonce, from)?;
+    let mut found: BTreeMap<Hash, Location> = BTreeMap::new();
+    loop {
+        let (hash, at) = match scan.next() {
+            Ok(Some(record)) => record,
+            Ok(None) => break,
+            Err(error) if is_damage(&error) => {
+                tracing::warn!(extent = header.number, offset = scan.at(), %error, "a part of an extent cannot be read");
+                scan.skip();
+                continue;
+            }
+            Err(error) => return Err(error.into()),
+        };
+        if check && !is_whole(index, &hash, &at)? {
+            let loss = if survey.after_crash { Loss::Crash } else { Loss::Disk };
+            tracing::info!(%hash, extent = at.extent, offset = at.offset, ?loss, "a chunk did not reach the disk whole");
+            match survey.disk.void(&at) {
+                // If the record cannot be read, it cannot be mistaken for a chunk either.
+                Err(error) if !is_damage(&error) => return Err(error.into()),
+                _ => index.lock().forget(&hash, &at, loss)?,
+            };
+            continue;
+        }
+        if survey.has_lost_rows || (at.extent, at.offset) >= survey.indexed {
+            found.insert(hash, at);
+        }
+        if found.len() == PAGE_ROWS {
+            add_found(index, survey, std::mem::take(&mut found))?;
+        }
+    }
+    add_found(index, survey, found)
+}
+
+/// Returns whether the record contains the chunk undamaged. False if it cannot be read.
+fn is_whole(index: &Index, hash: &Hash, at: &Location) -> Result<bool, ChunkError> {
+    match index.disks.read_record(hash, at) {
+        Ok(read) => Ok(read.is_some_and(|data| Hash::of(&data) == *hash)),
+        Err(error) if is_damage(&error) => Ok(false),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Of two records on different disks, the one that the index has stays.
+fn add_found(index: &Index, survey: &Survey, found: BTreeMap<Hash, Location>) -> Result<(), ChunkError> {
+    if survey.is_late && found.len() == PAGE_ROWS {
+        yield_lock();
+    }
+    let guard = index.lock();
+    survey.disk.check()?;
+    let tag = index.backend.get(&rows::COLLECT_KEY)?.unwrap_or_else(|| rows::number(0));
+    let mut batch = Batch::new();
+    for (hash, at) in found {
+        let before = guard.locate_or_forget(&hash)?;
+        match before {
+            Some(before) if Slot::of(before.extent) != survey.disk.slot => continue,
+            Some(before) => index.disks.lose(&before),
+            None if survey.is_late => {
+                batch.extend(guard.rows_of(&hash, &at, &tag)?);
+                continue;
+            }
+            None => {}
+        }
+        batch.push((rows::of(b'L', &hash), Some(rows::location(&at))));
+        if !index.is_referenced(&hash)? {
+            batch.push((rows::of(b'U', &hash), Some(tag.clone())));
+        }
+        index.disks.gain(&at);
+    }
+    Ok(index.backend.write(batch)?)
+}
+
+fn count_unreferenced(index: &Index) -> Result<(), BackendError> {
+    let mut bytes = 0;
+    index
+        .for_each_row(b'U', |hash, _| index.locate(&hash).map(|at| bytes += at.map_or(0, |at| at.span())))?;
+    locked(&index.unreferenced).set(bytes);
+    Ok(())
+}
+
+fn count_rows(index: &Index) -> Result<(), BackendError> {
+    index.counts.health.recount();
+    index.for_each_row(b'M', |_, value| {
+        rows::read_missing(value).map(|chunk| index.counts.health.lose(chunk))
+    })?;
+    index.deferred.clear();
+    index.for_each_row::<BackendError>(b'D', |_, _| {
+        index.deferred.add();
         Ok(())
-    }
+    })?;
+    let mut unexpanded = 0;
+    index.for_each_list::<BackendError>(|_, value| {
+        unexpanded += u64::from(matches!(rows::read_list_progress(value)?, ListProgress::Reference(_)));
+        Ok(())
+    })?;
+    index.counts.unexpanded.store(unexpanded, Ordering::Relaxed);
+    let collect = index.backend.get(&rows::COLLECT_KEY)?.map_or(Ok(0), |row| rows::read_number(&row))?;
+    index.counts.collect.store(collect, Ordering::Relaxed);
+    Ok(())
+}
 
-    /// Removes the stamps of all chunk disks from the index, because those that are absent now lose their rows.
-    fn take_stamps(&self) -> Result<BTreeMap<Bytes, Bytes>, BackendError> {
-        let rows = self.backend.scan(b"W", &rows::end(b'W'), usize::MAX)?;
-        let stamps: BTreeMap<_, _> =
-            rows.into_iter().filter(|(key, _)| matches!(key[..], [_, _, _, b's'])).collect();
-        if !stamps.is_empty() {
-            self.backend.write(stamps.keys().map(|key| (key.clone(), None)).collect())?;
-        }
-        Ok(stamps)
-    }
+/// Adds a disk and its chunks, which are checked as after a crash. If the disk fails meanwhile, it is out when this returns.
+pub(crate) fn attach(index: &Index, new: &ChunkDisk) -> Result<(), ChunkError> {
+    forget_disks(index)?;
+    let disk = index.disks.insert(new);
+    disk.absorb_failure(recover_new(index, &disk, new.stamp)).map(drop)
+}
 
-    fn watermark(&self, slot: Slot) -> Result<Option<(u64, u64)>, BackendError> {
-        self.backend.get(&rows::watermark_key(slot))?.map(|row| rows::read_watermark(&row)).transpose()
-    }
-
-    /// Adds the records that the index lacks, and makes the disk's extents durable.
-    fn index_disk(&self, survey: &Survey) -> Result<(), ChunkError> {
-        let Survey { ref disk, ref headers, indexed, durable_below, doubtful, .. } = *survey;
-        for (number, header) in headers.range(indexed.0.min(doubtful)..) {
-            let Some(header) = header else {
-                if *number >= doubtful {
-                    // The last run died before the first sync of this extent, so it had not confirmed any of its chunks.
-                    tracing::info!(extent = number, "the header of an extent did not reach the disk");
-                    continue;
-                }
-                tracing::error!(extent = number, "the header of an extent is damaged: its chunks are lost");
-                continue;
-            };
-            let is_indexed = *number == indexed.0 && *number < doubtful;
-            let from = if is_indexed { indexed.1.max(EXTENT_HEADER_BYTES) } else { EXTENT_HEADER_BYTES };
-            let Some(mut records) = disk.inventory(header) else {
-                self.index_extent(survey, header, from, *number >= durable_below)?;
-                continue;
-            };
-            // Records before the watermark that the index lacks were freed, or dropped as damaged.
-            records.retain(|(_, at)| (at.extent, at.offset) >= indexed);
-            records
-                .chunks(PAGE_ROWS)
-                .try_for_each(|page| self.add_found(survey, page.iter().copied().collect()))?;
-        }
-        survey.sync()?;
-        let next = headers
-            .last_key_value()
-            .map_or_else(|| disk.slot.extent(1), |(number, _)| number + 1)
-            .max(indexed.0);
-        locked(&disk.layout).next = next;
-        Ok(self.backend.write(vec![disk.watermark_row()])?)
-    }
-
-    /// Drops rows that point beyond the end of an extent or to a missing one. In doubtful extents, also drops rows whose record
-    /// is not whole. Returns their number, and counts the bytes of the others. [`Chunks::index_extent`] voids the torn records.
-    ///
-    /// The index survives a failed sync, and also a power loss followed by a kill, but the records may not. After a kill it may also
-    /// contain rows of freed extents again, if their removal was still in memory.
-    fn drop_lost(&self, surveys: &[Survey]) -> Result<u64, ChunkError> {
-        let (mut after, mut dropped, mut crashed) = (None, 0, 0u64);
+/// Removes the rows of all disks that are out. Their chunks are then missing, and are fetched again.
+pub(crate) fn forget_disks(index: &Index) -> Result<(), ChunkError> {
+    for disk in index.disks.out() {
+        index.backend.write(vec![(rows::stamp_key(disk.slot), None)])?;
+        let mut after = None;
         loop {
-            let page = self.page(b'L', after.as_ref(), PAGE_ROWS)?;
-            let Some((last, _)) = page.last() else { break };
+            let guard = index.lock();
+            let page = index.page(b'L', after.as_ref(), PAGE_ROWS)?;
+            for (hash, value) in &page {
+                let at = rows::read_location(value)?;
+                if Slot::of(at.extent) == disk.slot {
+                    guard.forget_record(hash, &at, Loss::Crash)?;
+                }
+            }
+            drop(guard);
+            let Some((last, _)) = page.get(PAGE_ROWS - 1) else { break };
             after = Some(*last);
-            for (hash, value) in page {
-                let at = rows::read_location(&value)?;
-                let Some(survey) = surveys.iter().find(|survey| survey.disk.slot == Slot::of(at.extent))
-                else {
-                    self.lock().forget(&hash, &at, Loss::Crash)?;
-                    dropped += 1;
-                    continue;
-                };
-                let end = locked(&survey.disk.layout).extents.get(&at.extent).map(|extent| extent.end);
-                if end.is_some() {
-                    // Counted even if the record is dropped next, because that subtracts it again.
-                    locked(&survey.disk.layout).gain(&at);
-                }
-                let within = end.is_some_and(|end| at.end() <= end);
-                let is_trusted =
-                    at.extent < survey.doubtful || survey.synced.contains(&at.extent) || survey.disk.is_out();
-                // The rows of a disk that fails here are removed later.
-                if within
-                    && (is_trusted || survey.disk.absorb_failure(self.is_whole(&hash, &at))? != Some(false))
-                {
-                    continue;
-                }
-                // A record is written before its row, and no row survives a power loss. So this record was whole, and the disk has changed
-                // it since.
-                let loss = if survey.after_crash && end.is_none() { Loss::Crash } else { Loss::Disk };
-                if loss == Loss::Disk {
-                    tracing::warn!(%hash, extent = at.extent, "a chunk of the index is not in its extent any more");
-                }
-                dropped += 1;
-                crashed += u64::from(loss == Loss::Crash);
-                self.lock().forget(&hash, &at, loss)?;
-            }
-        }
-        if crashed > 0 {
-            tracing::info!(chunks = crashed, "freed chunks were in the index again, after a kill");
-        }
-        Ok(dropped)
-    }
-
-    /// Adds the records of one extent, from byte `from`, that the index lacks. If a chunk has two records, the later one counts: it was
-    /// written because the earlier one was lost, damaged or being moved.
-    fn index_extent(
-        &self,
-        survey: &Survey,
-        header: &ExtentHeader,
-        from: u64,
-        check: bool,
-    ) -> Result<(), ChunkError> {
-        let number = survey.disk.slot.extent(header.number);
-        let file = survey.disk.file(number)?;
-        let mut scan = Scan::new(&*file, number, header.nonce, from)?;
-        let mut found: BTreeMap<Hash, Location> = BTreeMap::new();
-        loop {
-            let (hash, at) = match scan.next() {
-                Ok(Some(record)) => record,
-                Ok(None) => break,
-                Err(error) if is_damage(&error) => {
-                    tracing::warn!(extent = header.number, offset = scan.at(), %error, "a part of an extent cannot be read");
-                    scan.skip();
-                    continue;
-                }
-                Err(error) => return Err(error.into()),
-            };
-            if check && !self.is_whole(&hash, &at)? {
-                let loss = if survey.after_crash { Loss::Crash } else { Loss::Disk };
-                tracing::info!(%hash, extent = at.extent, offset = at.offset, ?loss, "a chunk did not reach the disk whole");
-                match survey.disk.void(&at) {
-                    // If the record cannot be read, it cannot be mistaken for a chunk either.
-                    Err(error) if !is_damage(&error) => return Err(error.into()),
-                    _ => self.lock().forget(&hash, &at, loss)?,
-                };
-                continue;
-            }
-            if survey.has_lost_rows || (at.extent, at.offset) >= survey.indexed {
-                found.insert(hash, at);
-            }
-            if found.len() == PAGE_ROWS {
-                self.add_found(survey, std::mem::take(&mut found))?;
-            }
-        }
-        self.add_found(survey, found)
-    }
-
-    /// Returns whether the record contains the chunk undamaged. False if it cannot be read.
-    fn is_whole(&self, hash: &Hash, at: &Location) -> Result<bool, ChunkError> {
-        match self.disks.read_record(hash, at) {
-            Ok(read) => Ok(read.is_some_and(|data| Hash::of(&data) == *hash)),
-            Err(error) if is_damage(&error) => Ok(false),
-            Err(error) => Err(error.into()),
-        }
-    }
-
-    /// Of two records on different disks, the one that the index has stays.
-    fn add_found(&self, survey: &Survey, found: BTreeMap<Hash, Location>) -> Result<(), ChunkError> {
-        if survey.is_late && found.len() == PAGE_ROWS {
             yield_lock();
         }
-        let guard = self.lock();
-        survey.disk.check()?;
-        let tag = self.backend.get(&rows::COLLECT_KEY)?.unwrap_or_else(|| rows::number(0));
-        let mut batch = Batch::new();
-        for (hash, at) in found {
-            let before = guard.locate_or_forget(&hash)?;
-            match before {
-                Some(before) if Slot::of(before.extent) != survey.disk.slot => continue,
-                Some(before) => self.disks.lose(&before),
-                None if survey.is_late => {
-                    batch.extend(guard.rows_of(&hash, &at, &tag)?);
-                    continue;
-                }
-                None => {}
-            }
-            batch.push((rows::of(b'L', &hash), Some(rows::location(&at))));
-            if !self.is_referenced(&hash)? {
-                batch.push((rows::of(b'U', &hash), Some(tag.clone())));
-            }
-            self.disks.gain(&at);
-        }
-        Ok(self.backend.write(batch)?)
+        index.disks.remove(disk.slot);
     }
-
-    fn count_unreferenced(&self) -> Result<(), BackendError> {
-        let (mut after, mut bytes) = (None, 0);
-        loop {
-            let page = self.page(b'U', after.as_ref(), PAGE_ROWS)?;
-            for (hash, _) in &page {
-                bytes += self.locate(hash)?.map_or(0, |at| at.span());
-            }
-            let Some((last, _)) = page.last() else { break };
-            after = Some(*last);
-        }
-        locked(&self.unreferenced).set(bytes);
-        Ok(())
-    }
-
-    fn count_rows(&self) -> Result<(), BackendError> {
-        let mut after = None;
-        self.counts.health.recount();
-        loop {
-            let page = self.page(b'M', after.as_ref(), PAGE_ROWS)?;
-            for (_, value) in &page {
-                self.counts.health.lose(rows::read_missing(value)?);
-            }
-            let Some((last, _)) = page.last() else { break };
-            after = Some(*last);
-        }
-        self.deferred.clear();
-        let mut after = None;
-        loop {
-            let page = self.page(b'D', after.as_ref(), PAGE_ROWS)?;
-            let Some((last, _)) = page.last() else { break };
-            self.deferred.add(page.len());
-            after = Some(*last);
-        }
-        let mut unexpanded = 0;
-        let mut from = Bytes::from_static(b"X");
-        loop {
-            let page = self.backend.scan(&from, &rows::end(b'X'), PAGE_ROWS)?;
-            for (_, value) in &page {
-                unexpanded +=
-                    u64::from(matches!(rows::read_list_progress(value)?, ListProgress::Reference(_)));
-            }
-            let Some((last, _)) = page.last() else { break };
-            from = [last.as_ref(), &[0]].concat().into();
-        }
-        self.counts.unexpanded.store(unexpanded, Ordering::Relaxed);
-        let collect = self.backend.get(&rows::COLLECT_KEY)?.map_or(Ok(0), |row| rows::read_number(&row))?;
-        self.counts.collect.store(collect, Ordering::Relaxed);
-        Ok(())
-    }
-
-    /// Adds a disk and its chunks, which are checked as after a crash. If the disk fails meanwhile, it is out when this returns.
-    pub(crate) fn attach(&self, new: &ChunkDisk) -> Result<(), ChunkError> {
-        self.forget_disks()?;
-        let disk = self.disks.insert(new);
-        disk.absorb_failure(self.recover_new(&disk, new.stamp)).map(drop)
-    }
-
-    /// Removes the rows of all disks that are out. Their chunks are then missing, and are fetched again.
-    pub(crate) fn forget_disks(&self) -> Result<(), ChunkError> {
-        for disk in self.disks.out() {
-            self.backend.write(vec![(rows::stamp_key(disk.slot), None)])?;
-            let mut after = None;
-            loop {
-                let guard = self.lock();
-                let page = self.page(b'L', after.as_ref(), PAGE_ROWS)?;
-                for (hash, value) in &page {
-                    let at = rows::read_location(value)?;
-                    if Slot::of(at.extent) == disk.slot {
-                        guard.forget_record(hash, &at, Loss::Crash)?;
-                    }
-                }
-                drop(guard);
-                let Some((last, _)) = page.get(PAGE_ROWS - 1) else { break };
-                after = Some(*last);
-                yield_lock();
-            }
-            self.disks.remove(disk.slot);
-        }
-        Ok(())
-    }
+    Ok(())
 }

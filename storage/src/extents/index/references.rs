@@ -11,18 +11,18 @@ use gossamer_records::limits::CHUNK_BYTES;
 use gossamer_records::placement::is_bulk;
 use gossamer_records::v1::Placement;
 
-use super::IndexGuard;
 use super::share::Need;
+use super::{Index, IndexGuard};
 use crate::extents::append::AppendedRecord;
 use crate::extents::rows::{self, ListProgress, Missing};
 use crate::extents::small::span_of_all;
-use crate::extents::{ChunkError, Chunks, Owner, Purpose, locked};
+use crate::extents::{ChunkError, Owner, Purpose, locked};
 use crate::kv::backend::BackendError;
 use crate::kv::transaction::Transaction;
 
 /// Which nodes a reference asks to store its chunk.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::extents) enum Class {
+pub(super) enum Class {
     /// All.
     Common,
     /// The assignees.
@@ -64,31 +64,18 @@ pub trait LockedIndex {
     fn place(&self, _placement: &Arc<Placement>) {}
 }
 
-impl Chunks {
+impl Index {
     /// Returns up to `limit` of the records that name a chunk.
     pub(crate) fn owners(&self, hash: &Hash, limit: usize) -> Result<Vec<Owner>, BackendError> {
         let references = self.backend.scan(&rows::of(b'R', hash), &rows::beyond(b'R', Some(hash)), limit)?;
         references.iter().map(|(key, _)| rows::owner_of(key)).collect()
     }
-
-    /// Returns those of `hashes` that a record names, and that are neither in an extent nor about to be copied there from the log.
-    pub fn lacking(&self, hashes: &[Hash]) -> Result<Vec<Hash>, BackendError> {
-        let mut lacking = Vec::new();
-        if self.refused().is_none() {
-            for hash in hashes {
-                if (self.is_missing(hash)? || self.is_elsewhere(hash)?) && self.locate(hash)?.is_none() {
-                    lacking.push(*hash);
-                }
-            }
-        }
-        Ok(lacking)
-    }
 }
 
 impl LockedIndex for IndexGuard<'_> {
     fn put(&self, txn: &mut Transaction<'_>, chunks: &[(Hash, Bytes)]) -> Result<(), ChunkError> {
-        self.index.disks.check()?;
-        let tag = rows::number(self.index.collect_number());
+        self.disks.check()?;
+        let tag = rows::number(self.collect_number());
         let mut batch = Vec::with_capacity(2 * chunks.len() + 1);
         let (mut absent, mut seen) = (Vec::with_capacity(chunks.len()), BTreeSet::new());
         for (hash, data) in chunks.iter().filter(|(hash, _)| seen.insert(*hash)) {
@@ -98,7 +85,7 @@ impl LockedIndex for IndexGuard<'_> {
             }
         }
         if !absent.is_empty() {
-            let folder = self.index.disks.folder();
+            let folder = self.disks.folder();
             // Only counts the bytes, because this purpose is never refused.
             let _ = folder.space.try_claim(span_of_all(&absent), Purpose::Apply)?;
             let appended = folder.append_all(&absent)?;
@@ -128,7 +115,7 @@ impl LockedIndex for IndexGuard<'_> {
             let list = rows::list(owner, hash);
             if depth > 0 && txn.get(&list)?.is_none() {
                 txn.set(list, rows::list_progress(ListProgress::Reference(0)));
-                self.index.counts.unexpanded.fetch_add(1, Ordering::Relaxed);
+                self.counts.unexpanded.fetch_add(1, Ordering::Relaxed);
                 self.held.wake_repair();
             }
         }
@@ -151,20 +138,20 @@ impl LockedIndex for IndexGuard<'_> {
     }
 
     fn collected(&self, txn: &mut Transaction<'_>, number: u64) {
-        let before = self.index.collect_number();
+        let before = self.collect_number();
         txn.set(rows::COLLECT_KEY, rows::number(number));
-        self.index.counts.collect.store(number, Ordering::Relaxed);
+        self.counts.collect.store(number, Ordering::Relaxed);
         if number > before + 1 {
             // A snapshot made the number jump, so tags assigned since then may be too low.
-            self.index.counts.floor.fetch_max(number - 1, Ordering::Relaxed);
+            self.counts.floor.fetch_max(number - 1, Ordering::Relaxed);
         }
-        let grace = self.index.counts.grace.load(Ordering::Relaxed);
-        self.index.counts.grace.store(grace.saturating_sub(1), Ordering::Relaxed);
+        let grace = self.counts.grace.load(Ordering::Relaxed);
+        self.counts.grace.store(grace.saturating_sub(1), Ordering::Relaxed);
         self.held.wake_collect();
     }
 
     fn place(&self, placement: &Arc<Placement>) {
-        locked(&self.index.share).follow(placement.clone());
+        locked(&self.share).follow(placement.clone());
     }
 }
 
@@ -172,13 +159,13 @@ impl IndexGuard<'_> {
     /// Notes that the log that existed at startup is applied. Before that, nothing is freed. From then on, every chunk without a reference
     /// counts as tagged with the current number, because an upload that this node confirmed before the restart may not be in the log yet.
     pub fn replayed(self) {
-        self.index.counts.floor.fetch_max(self.index.collect_number(), Ordering::Relaxed);
-        self.index.counts.replayed.store(true, Ordering::Relaxed);
+        self.counts.floor.fetch_max(self.collect_number(), Ordering::Relaxed);
+        self.counts.replayed.store(true, Ordering::Relaxed);
         self.held.wake_collect();
     }
 
     /// Adds one reference. `length` is the maximum length of the chunk in bytes.
-    pub(in crate::extents) fn reference_one(
+    pub(super) fn reference_one(
         &self,
         txn: &mut Transaction<'_>,
         owner: Owner,
@@ -192,13 +179,13 @@ impl IndexGuard<'_> {
         if class == Class::Common || txn.get(&reference)?.is_none() {
             txn.set(reference, rows::bulk_length(bulk_length));
         }
-        let need = self.index.need_of(hash, bulk_length);
+        let need = self.need_of(hash, bulk_length);
         let (location_key, tag) = (rows::key(b'L', hash), rows::key(b'U', hash));
         if let Some(location) = txn.get(&location_key)? {
             let is_new = txn.sets(&location_key);
             if txn.sets(&tag) || !is_new && txn.get(&tag)?.is_some() {
                 let bytes = rows::read_location(&location)?.span();
-                locked(&self.index.unreferenced).remove(bytes);
+                self.unreferenced().remove(bytes);
                 if need == Need::Elsewhere {
                     self.set_surplus(txn, hash, Some(bytes))?;
                 }
@@ -217,7 +204,7 @@ impl IndexGuard<'_> {
         if need.is_wanted() && txn.get(&missing)?.is_none() {
             let chunk = Missing { is_bulk: need.is_bulk(), ..Missing::new(length) };
             txn.set(missing, rows::missing(chunk));
-            self.index.counts.health.lose(chunk);
+            self.counts.health.lose(chunk);
             self.held.wake_repair();
         } else if class == Class::Common {
             self.make_common(txn, hash)?;
@@ -227,7 +214,7 @@ impl IndexGuard<'_> {
 
     /// Corrects the rows of a chunk whose earlier references may all have been bulk.
     fn make_common(&self, txn: &mut Transaction<'_>, hash: &Hash) -> Result<(), BackendError> {
-        if self.index.is_placed()
+        if self.is_placed()
             && (txn.get(&rows::key(b'S', hash))?.is_some() || txn.get(&rows::key(b'M', hash))?.is_some())
         {
             self.reconcile(txn, hash)?;
@@ -235,14 +222,14 @@ impl IndexGuard<'_> {
         Ok(())
     }
 
-    pub(in crate::extents) fn dereference_one(
+    pub(super) fn dereference_one(
         &self,
         txn: &mut Transaction<'_>,
         owner: Owner,
         hash: &Hash,
     ) -> Result<(), BackendError> {
         let reference = rows::reference(hash, owner);
-        let removed = if self.index.is_placed() { txn.get(&reference)? } else { None };
+        let removed = if self.is_placed() { txn.get(&reference)? } else { None };
         txn.remove(reference.clone());
         if self.try_defer(txn, hash)? {
             return Ok(());
@@ -261,30 +248,30 @@ impl IndexGuard<'_> {
     }
 
     /// Tags a chunk that no record names any more. `bulk_length` is what its last reference said.
-    pub(in crate::extents) fn release_chunk(
+    pub(super) fn release_chunk(
         &self,
         txn: &mut Transaction<'_>,
         hash: &Hash,
         bulk_length: Option<u32>,
     ) -> Result<(), BackendError> {
-        if self.index.is_placed() {
+        if self.is_placed() {
             self.set_surplus(txn, hash, None)?;
         }
         if let Some(location) = txn.get(&rows::key(b'L', hash))? {
-            let (tag, number) = (rows::of(b'U', hash), self.index.collect_number());
+            let (tag, number) = (rows::of(b'U', hash), self.collect_number());
             // A file may name a chunk more than once.
             if txn.get(&tag)?.is_none() {
-                locked(&self.index.unreferenced).release(number, rows::read_location(&location)?.span());
+                self.unreferenced().release(number, rows::read_location(&location)?.span());
             }
             txn.set(tag, rows::number(number));
         } else if let Some(length) = bulk_length
-            && !self.index.is_assigned(hash)
+            && !self.is_assigned(hash)
         {
-            locked(&self.index.unreferenced).release_elsewhere(length.into());
+            self.unreferenced().release_elsewhere(length.into());
         }
         let missing = rows::of(b'M', hash);
         if let Some(value) = txn.get(&missing)? {
-            self.index.counts.health.remove_missing(rows::read_missing(&value)?);
+            self.counts.health.remove_missing(rows::read_missing(&value)?);
             txn.remove(missing);
         }
         Ok(())
@@ -301,7 +288,7 @@ impl IndexGuard<'_> {
         let list = rows::list(owner, hash);
         let state = txn.get(&list)?.map(|value| rows::read_list_progress(&value)).transpose()?;
         if let Some(ListProgress::Reference(_)) = state {
-            self.index.counts.unexpanded.fetch_sub(1, Ordering::Relaxed);
+            self.counts.unexpanded.fetch_sub(1, Ordering::Relaxed);
         }
         match state {
             Some(ListProgress::Reference(0)) => {

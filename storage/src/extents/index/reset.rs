@@ -2,16 +2,15 @@
 
 use std::sync::atomic::Ordering;
 
-use crate::extents::{Chunks, locked, rows};
+use super::{Index, PAGE_ROWS};
+use crate::extents::{locked, rows};
 use crate::kv::backend::{BackendError, Batch, after};
 
-/// Number of rows in one batch.
-const PAGE_ROWS: usize = 1024;
 /// Number of Collects after which chunks may be freed again. The first may come with the snapshot itself, before its
 /// references are noted. The second is a later log entry.
 const GRACE_COLLECTS: u64 = 2;
 
-impl Chunks {
+impl Index {
     /// Removes all references and the list of missing chunks, so that every held chunk becomes unreferenced. Nothing is freed
     /// until two more Collects are noted; by then the references of the new catalogue exist. The caller ensures that nothing
     /// is referenced or dereferenced meanwhile, and repeats the call if the process dies before it has finished.
@@ -29,7 +28,7 @@ impl Chunks {
             let page = self.page(b'L', after.as_ref(), PAGE_ROWS)?;
             let Some((last, _)) = page.last() else {
                 let all = self.disks.stored_bytes();
-                locked(&self.unreferenced).set(all);
+                self.unreferenced().set(all);
                 return Ok(());
             };
             after = Some(*last);

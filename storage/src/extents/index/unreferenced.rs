@@ -39,24 +39,24 @@ impl Unreferenced {
         }
     }
 
-    pub(in crate::extents) fn is_all_released(&self) -> bool {
+    pub(super) fn is_all_released(&self) -> bool {
         self.bytes <= self.released.values().sum()
     }
 
-    pub(in crate::extents) fn ever_released(&self) -> u64 {
+    pub(super) fn ever_released(&self) -> u64 {
         self.ever_released
     }
 
-    pub(in crate::extents) fn set(&mut self, bytes: u64) {
+    pub(super) fn set(&mut self, bytes: u64) {
         self.bytes = bytes;
     }
 
-    pub(in crate::extents) fn add(&mut self, bytes: u64) {
+    pub(super) fn add(&mut self, bytes: u64) {
         self.bytes += bytes;
     }
 
     /// Notes that chunks were referenced, freed or lost.
-    pub(in crate::extents) fn remove(&mut self, bytes: u64) {
+    pub(super) fn remove(&mut self, bytes: u64) {
         self.bytes = self.bytes.saturating_sub(bytes);
         if self.bytes == 0 {
             self.released.clear();
@@ -64,19 +64,19 @@ impl Unreferenced {
     }
 
     /// Notes that a chunk lost its last reference.
-    pub(in crate::extents) fn release(&mut self, tag: u64, bytes: u64) {
+    pub(super) fn release(&mut self, tag: u64, bytes: u64) {
         self.add(bytes);
         self.ever_released += bytes;
         *self.released.entry(tag).or_default() += bytes;
     }
 
     /// Notes that a chunk that other nodes store lost its last reference.
-    pub(in crate::extents) fn release_elsewhere(&mut self, bytes: u64) {
+    pub(super) fn release_elsewhere(&mut self, bytes: u64) {
         self.ever_released += bytes;
     }
 
     /// Notes that an upload is under way.
-    pub(in crate::extents) fn protect(&mut self) {
+    pub(super) fn protect(&mut self) {
         self.protected_at = Some(Instant::now());
     }
 

@@ -7,7 +7,6 @@
 //! - Space counts as coming only if it returns without anybody's help.
 
 use std::io;
-use std::sync::atomic::Ordering;
 use std::sync::{Arc, MutexGuard, Weak};
 use std::time::Duration;
 
@@ -133,10 +132,10 @@ impl Chunks {
 
     /// Returns the error for a write of `bytes` that does not fit, and starts to make room for it.
     pub(in crate::extents) fn refusal(&self, pool: Pool, free: u64, bytes: u64) -> ChunkError {
-        self.suspend_deferring();
+        self.index.suspend_deferring();
         // Bytes move from old records through hash lists to garbage, and are read in that order.
         let retained = self.retained();
-        let is_dereferencing = self.is_dereferencing().unwrap_or(false);
+        let is_dereferencing = self.index.is_dereferencing().unwrap_or(false);
         let (Coming { bytes: coming, uploading, stored }, reserve) =
             (self.coming(pool, free), self.min_free());
         let referenced = stored.saturating_sub(uploading);
@@ -173,11 +172,6 @@ impl Chunks {
         let of_log = log.map_or(0, |log| log.coming(free, free.saturating_sub(self.min_free())));
         let removed = self.pressure(pool).removed.filter(|(at, _)| at.elapsed() < REMOVAL_DELAY);
         Coming { bytes: dead + garbage + of_log + removed.map_or(0, |(_, bytes)| bytes), uploading, stored }
-    }
-
-    /// Until log and hash lists are read, chunks without a reference may well belong to files.
-    pub(in crate::extents) fn knows_references(&self) -> bool {
-        self.counts.replayed.load(Ordering::Relaxed) && self.counts.unexpanded.load(Ordering::Relaxed) == 0
     }
 
     /// Renews the [`Outlook`], and returns the highest urgency of any disk.
@@ -237,10 +231,10 @@ impl Chunks {
 
     fn reclaimable(&self, pool: Pool) -> Reclaimable {
         // Bytes move from unreferenced to dead to removed, and are read in that order, so that none is missed on its way.
-        let unreferenced = locked(&self.unreferenced);
+        let unreferenced = self.index.unreferenced();
         let (garbage, uploading) = (unreferenced.garbage(), unreferenced.bytes() - unreferenced.garbage());
         drop(unreferenced);
-        let is_known = self.knows_references();
+        let is_known = self.index.knows_references();
         let (copied, mut dead, mut live) = (self.pressure(pool).copied_bytes, 0, 0);
         for disk in self.disks.members(pool) {
             let budget = disk.space.reserve.copy_budget(disk.space.last_free() + copied);

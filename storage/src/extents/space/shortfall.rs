@@ -98,11 +98,6 @@ impl Chunks {
         locked(&self.undo).unused_disks = count;
     }
 
-    /// Returns the bytes of all chunks that have lost their last reference since the start. Does not block.
-    pub fn released_bytes(&self) -> u64 {
-        locked(&self.unreferenced).ever_released()
-    }
-
     pub(in crate::extents) fn retained(&self) -> v1::Retained {
         let catalogue = locked(&self.undo).catalogue.upgrade();
         catalogue.map(|catalogue| catalogue.retained()).unwrap_or_default()
@@ -141,7 +136,7 @@ impl Chunks {
         let (retained, mut shortfall) = (self.retained(), Shortfall::default());
         if upper_bound(&retained) == 0 {
             locked(&self.undo).waiting = None;
-        } else if self.knows_references() && !self.is_dereferencing()? {
+        } else if self.index.knows_references() && !self.index.is_dereferencing()? {
             let waiting = locked(&self.undo).waiting();
             let (pool, Space { free, .. }) = match waiting {
                 Some((_, pool)) => (pool, self.disks.space_of(pool)?),

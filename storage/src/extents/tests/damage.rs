@@ -77,7 +77,7 @@ async fn a_flipped_byte_is_found_named_and_healed() {
     assert!(hashes.iter().all(|hash| !is_tagged(&chunks, hash)), "a fetched chunk is named like the others");
     fixture.damage(&contents[3].1);
     assert!(matches!(chunks.get_checked(&hashes[3]), Err(ChunkError::Corrupt(hash)) if hash == hashes[3]));
-    assert_eq!(chunks.missing(None, 9).unwrap(), [hashes[3]]);
+    assert_eq!(chunks.index.missing(None, 9).unwrap(), [hashes[3]]);
     fixture.damage(&contents[4].1);
     hashes[4..6].iter().for_each(|hash| chunks.suspect(hash).unwrap());
     assert_eq!(chunks.missing_count(), 2, "of two suspected chunks, one is damaged");
@@ -140,7 +140,7 @@ fn a_damaged_header_costs_one_chunk() {
 fn compaction_needs_no_extent_header() {
     let fixture = Fixture::new();
     let chunks = fixture.open();
-    chunks.lock().replayed();
+    chunks.index.lock().replayed();
     let hashes: Vec<Hash> = (0..30).map(|seed| put(&chunks, seed, 300)).collect();
     let kept: Vec<Hash> = hashes.iter().copied().step_by(5).collect();
     fixture.reference(&chunks, 1, &kept, 0);
@@ -159,7 +159,7 @@ fn compaction_ends_without_a_chunk() {
     for is_row_lost in [false, true] {
         let fixture = Fixture::new();
         let chunks = fixture.open();
-        chunks.lock().replayed();
+        chunks.index.lock().replayed();
         let hashes: Vec<Hash> = (0..30).map(|seed| put(&chunks, seed, 300)).collect();
         fixture.reference(&chunks, 1, &hashes[..2], 0);
         let first = fixture.extents().remove(0);
@@ -171,7 +171,7 @@ fn compaction_ends_without_a_chunk() {
         (1..=2).for_each(|number| fixture.collect(&chunks, number));
         assert_eq!((first.exists(), chunks.disks.stored_bytes()), (false, 352));
         let known: &[Hash] = if is_row_lost { &[] } else { &hashes[1..2] };
-        assert_eq!(chunks.missing(None, 9).unwrap(), known);
+        assert_eq!(chunks.index.missing(None, 9).unwrap(), known);
         assert!(chunks.get_checked(&hashes[0]).unwrap().is_some());
     }
 }
@@ -218,7 +218,7 @@ fn a_kill_is_no_damage() {
         let chunks = fixture.open_after(after_crash);
         let missing = chunks.missing_count();
         assert!(missing > 0, "what is not here is fetched, whatever lost it");
-        let healing = chunks.healing();
+        let healing = chunks.index.health().healing();
         assert_eq!(healing.healed, 0, "nothing has come yet");
         (healing.bad, missing)
     };
@@ -253,7 +253,7 @@ fn a_torn_tail_is_never_held() {
                 let held = chunks.has(hash).unwrap();
                 let sound = matches!(chunks.get_checked(hash), Ok(Some(_)));
                 assert!(sound || !held || !lost_index);
-                assert!(sound || lost_index || chunks.missing(None, 99).unwrap().contains(hash));
+                assert!(sound || lost_index || chunks.index.missing(None, 99).unwrap().contains(hash));
             }
             assert!(chunks.get_checked(&fresh).unwrap().is_some());
         }

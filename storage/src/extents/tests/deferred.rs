@@ -18,11 +18,11 @@ async fn tagged_in_the_background() {
     fixture.transact(&chunks, |index, txn| index.collected(txn, 9));
     drop(chunks);
     let chunks = fixture.open();
-    let tags = || chunks.page(b'U', None, usize::MAX).unwrap();
-    assert!(tags().is_empty() && chunks.is_dereferencing().unwrap());
+    let tags = || chunks.index.page(b'U', None, usize::MAX).unwrap();
+    assert!(tags().is_empty() && chunks.index.is_dereferencing().unwrap());
     tokio::spawn(crate::collect::run(fixture.world.clone(), Arc::clone(&chunks), CancellationToken::new()));
     tokio::time::sleep(Duration::from_secs(1)).await;
-    assert!(!is_tagged(&chunks, &hashes[0]) && !chunks.is_dereferencing().unwrap());
+    assert!(!is_tagged(&chunks, &hashes[0]) && !chunks.index.is_dereferencing().unwrap());
     assert_eq!(tags().iter().filter(|(_, tag)| tag[..] == 9_u64.to_be_bytes()).count(), 599);
     fixture.dereference(&chunks, 2, &hashes[..1], 0);
     tokio::time::sleep(Duration::from_secs(1)).await;
@@ -35,7 +35,7 @@ async fn not_while_room_is_lacking() {
     let fixture = Fixture { backend: Arc::new(Memory::large()), ..Fixture::new() };
     fixture.faults.free.store(1 << 20, Ordering::Relaxed);
     let chunks = fixture.open();
-    chunks.lock().replayed();
+    chunks.index.lock().replayed();
     let hashes = [1, 2, 3].map(|seed| put(&chunks, seed, 2000));
     fixture.reference(&chunks, 1, &hashes, 0);
     fixture.dereference(&chunks, 1, &hashes[..1], 0);

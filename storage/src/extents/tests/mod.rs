@@ -208,7 +208,7 @@ impl Fixture {
         chunks: &Chunks,
         change: impl FnOnce(&dyn LockedIndex, &mut Transaction<'_>),
     ) {
-        let guard = chunks.lock();
+        let guard = chunks.index.lock();
         let mut txn = Transaction::new(&*self.backend);
         change(&guard, &mut txn);
         self.backend.write(txn.into_batch()).unwrap();
@@ -243,7 +243,7 @@ fn owner(version: u64) -> Owner {
 
 /// Returns whether the chunk has a row that lets a later Collect free it.
 fn is_tagged(chunks: &Chunks, hash: &Hash) -> bool {
-    chunks.backend.get(&super::rows::of(b'U', hash)).unwrap().is_some()
+    chunks.index.page(b'U', None, usize::MAX).unwrap().iter().any(|(tagged, _)| tagged == hash)
 }
 
 /// Returns a unique chunk of `length` bytes.

@@ -33,10 +33,11 @@ impl Model {
                 assert_eq!(chunks.get_checked(hash).unwrap().as_ref(), Some(data));
             }
         }
-        let tagged = chunks.page(b'U', None, usize::MAX).unwrap();
-        let bytes: u64 = tagged.iter().map(|(hash, _)| chunks.locate(hash).unwrap().unwrap().span()).sum();
-        assert_eq!(chunks.unreferenced.lock().unwrap().bytes(), bytes);
-        let missing: BTreeSet<Hash> = chunks.missing(None, 9999).unwrap().into_iter().collect();
+        let tagged = chunks.index.page(b'U', None, usize::MAX).unwrap();
+        let bytes: u64 =
+            tagged.iter().map(|(hash, _)| chunks.index.locate(hash).unwrap().unwrap().span()).sum();
+        assert_eq!(chunks.index.unreferenced().bytes(), bytes);
+        let missing: BTreeSet<Hash> = chunks.index.missing(None, 9999).unwrap().into_iter().collect();
         let absent =
             missing.iter().filter(|hash| !chunks.has(hash).unwrap()).copied().collect::<BTreeSet<_>>();
         assert_eq!(absent, named.iter().filter(|hash| !chunks.has(hash).unwrap()).copied().collect());
@@ -98,7 +99,7 @@ fn random_step(fixture: &Fixture, chunks: &mut Arc<Chunks>, model: &mut Model, r
             limbo.for_each(|hash| assert!(chunks.has(hash).unwrap()));
         }
         19 => reopen(fixture, chunks, model, random.random()),
-        _ => drop(chunks.tag_deferred(Some(Hash::of(&[random.random()])), 4).unwrap()),
+        _ => drop(chunks.index.tag_deferred(Some(Hash::of(&[random.random()])), 4).unwrap()),
     }
 }
 
@@ -114,7 +115,7 @@ fn reopen(fixture: &Fixture, chunks: &mut Arc<Chunks>, model: &mut Model, lost: 
         }
         fixture.transact(chunks, |index, txn| index.collected(txn, model.collect));
     }
-    chunks.lock().replayed();
+    chunks.index.lock().replayed();
     model.tags.values_mut().for_each(|tag| *tag = model.collect);
 }
 
@@ -125,7 +126,7 @@ fn random_work_loses_nothing_and_frees_the_rest() {
         let backend = Arc::new(if seed < 12 { Memory::default() } else { Memory::large() });
         let fixture = Fixture { backend, ..Fixture::new() };
         let mut chunks = fixture.open();
-        chunks.lock().replayed();
+        chunks.index.lock().replayed();
         let mut model = Model::default();
         let mut random = SmallRng::seed_from_u64(seed);
         for step in 0..300 {
@@ -137,19 +138,19 @@ fn random_work_loses_nothing_and_frees_the_rest() {
             random_step(&fixture, &mut chunks, &mut model, &mut random);
         }
         model.check(&chunks);
-        chunks.tag_deferred(None, usize::MAX).unwrap();
-        let is_decided = |hash| is_tagged(&chunks, hash) || chunks.is_referenced(hash).unwrap();
+        chunks.index.tag_deferred(None, usize::MAX).unwrap();
+        let is_decided = |hash| is_tagged(&chunks, hash) || chunks.index.is_referenced(hash).unwrap();
         assert!(
             model.contents.keys().filter(|hash| chunks.has(hash).unwrap()).all(is_decided),
             "seed {seed}"
         );
-        assert!(!chunks.is_dereferencing().unwrap());
+        assert!(!chunks.index.is_dereferencing().unwrap());
         reopen(&fixture, &mut chunks, &mut model, true);
         model.check(&chunks);
         for (version, hashes) in std::mem::take(&mut model.files) {
             fixture.dereference(&chunks, version, &hashes, 0);
         }
-        chunks.tag_deferred(None, usize::MAX).unwrap();
+        chunks.index.tag_deferred(None, usize::MAX).unwrap();
         (1..=2).for_each(|more| fixture.collect(&chunks, model.collect + more));
         assert_eq!((chunks.disks.stored_bytes(), chunks.missing_count()), (0, 0), "seed {seed}");
         assert!(fixture.extents().len() <= 1, "seed {seed}");

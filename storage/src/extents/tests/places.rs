@@ -100,7 +100,7 @@ fn listings() {
 fn freed_in_steps() {
     let fixture = Fixture::new();
     let chunks = fixture.open();
-    chunks.lock().replayed();
+    chunks.index.lock().replayed();
     // With its header, each chunk takes 496 bytes, and eight fill an extent to its last byte. So there are four, and an active one.
     let hashes: Vec<Hash> = (0..34).map(|seed| put(&chunks, seed, 448)).collect();
     fixture.reference(&chunks, 1, &hashes[8..9], 0);
@@ -134,7 +134,7 @@ fn half_full_extents_stay() {
     let kept = put(&chunks, 2, 432);
     fixture.reference(&chunks, 1, &[kept], 0);
     let (before, chunks) = (fixture.extents(), fixture.open());
-    chunks.lock().replayed();
+    chunks.index.lock().replayed();
     (1..=2).for_each(|number| fixture.collect(&chunks, number));
     assert_eq!((fixture.extents(), chunks.disks.stored_bytes()), (before, 480));
 }

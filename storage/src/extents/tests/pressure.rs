@@ -26,7 +26,7 @@ impl Full {
         disk.set_capacity(reserve_bytes + room);
         fixture.world.files = Arc::new(disk.clone());
         let chunks = fixture.open_with(Config { extent_bytes, reserve_bytes, after_crash: false });
-        chunks.lock().replayed();
+        chunks.index.lock().replayed();
         let store = |number: u64| {
             let data = Bytes::from(number.to_le_bytes().repeat(chunk_bytes as usize / 8));
             let hash = Hash::of(&data);
@@ -187,7 +187,7 @@ async fn no_power_loss_costs_a_chunk() {
             full.check(&full.chunks);
             // The copies of the interrupted step do not keep the disk full.
             full.fixture.reference(&full.chunks, 1, &full.hashes, 0);
-            full.chunks.lock().replayed();
+            full.chunks.index.lock().replayed();
             full.collect_twice().await.unwrap();
             assert!(full.chunks.room().unwrap() > deleted / 2, "extents of {extent}, sync {sync}");
             full.check(&full.chunks);

@@ -12,7 +12,7 @@ use super::*;
 fn a_confirmed_chunk_survives_exactly_one_collect() {
     let fixture = Fixture::new();
     let chunks = fixture.open();
-    chunks.lock().replayed();
+    chunks.index.lock().replayed();
     // Something else is missing all the time.
     fixture.reference(&chunks, 2, &[Hash::of(b"elsewhere")], 0);
     (1..=5).for_each(|number| fixture.collect(&chunks, number));
@@ -49,7 +49,7 @@ fn collects_of_the_replayed_log_free_nothing() {
     let chunks = fixture.open();
     (1..=9).for_each(|number| fixture.collect(&chunks, number));
     assert!(chunks.has(&hash).unwrap());
-    chunks.lock().replayed();
+    chunks.index.lock().replayed();
     fixture.sweep(&chunks);
     fixture.collect(&chunks, 10);
     assert!(chunks.has(&hash).unwrap());
@@ -63,14 +63,14 @@ fn collects_of_the_replayed_log_free_nothing() {
 fn a_replaced_catalogue_frees_nothing_early() {
     let fixture = Fixture::new();
     let chunks = fixture.open();
-    chunks.lock().replayed();
+    chunks.index.lock().replayed();
     let [kept, gone, missing] = [1, 2, 3].map(|seed| chunk(seed, 100).0);
     put(&chunks, 1, 100);
     put(&chunks, 2, 100);
     fixture.reference(&chunks, 1, &[kept, gone, missing], 0);
     fixture.reference(&chunks, 3, &[Hash::of(b"a list")], 1);
     assert_eq!(chunks.missing_count(), 3, "a chunk, and a list that has to be expanded");
-    chunks.reset_references().unwrap();
+    chunks.index.reset_references().unwrap();
     assert_eq!(chunks.missing_count(), 0);
     fixture.collect(&chunks, 50);
     assert!(chunks.pin(&[kept, gone]).unwrap().is_empty());
@@ -86,7 +86,7 @@ fn a_replaced_catalogue_frees_nothing_early() {
 async fn freed_in_the_background() {
     let fixture = Fixture::new();
     let chunks = fixture.open();
-    chunks.lock().replayed();
+    chunks.index.lock().replayed();
     for seed in 0..30 {
         put(&chunks, seed, 300);
     }
@@ -107,10 +107,10 @@ async fn freed_in_the_background() {
 fn held_for_a_backup() {
     let fixture = Fixture::new();
     let chunks = fixture.open();
-    chunks.lock().replayed();
+    chunks.index.lock().replayed();
     let hash = put(&chunks, 1, 100);
     fixture.reference(&chunks, 1, &[hash], 0);
-    let hold = chunks.hold();
+    let hold = chunks.index.hold();
     fixture.dereference(&chunks, 1, &[hash], 0);
     (1..=5).for_each(|number| fixture.collect(&chunks, number));
     assert!(chunks.has(&hash).unwrap());

@@ -96,7 +96,7 @@ fn an_empty_extent() {
 fn freed_chunks_stay_freed() {
     let fixture = Fixture::new();
     let chunks = fixture.open();
-    chunks.lock().replayed();
+    chunks.index.lock().replayed();
     let hashes: Vec<Hash> = (0..12).map(|seed| put(&chunks, seed, 300)).collect();
     fixture.reference(&chunks, 1, &hashes[..1], 0);
     fixture.reference(&chunks, 2, &hashes[9..], 0);

@@ -78,7 +78,7 @@ fn a_group_cannot_be_voided() {
     put(&chunks, 1, 300);
     disk.set_capacity(disk.used() + 100);
     disk.fail_write(2, dir);
-    let stored = chunks.lock().put(&mut Transaction::new(&*rows), &[chunk(2, 300), chunk(3, 300)]);
+    let stored = chunks.index.lock().put(&mut Transaction::new(&*rows), &[chunk(2, 300), chunk(3, 300)]);
     assert!(matches!(stored, Err(ChunkError::Io(_))));
     assert!(matches!(chunks.sync(), Err(ChunkError::Failed(_))));
 }
@@ -119,7 +119,7 @@ fn the_reserve_is_for_the_log() {
     let fixture = Fixture::new();
     fixture.faults.free.store(10_100, Ordering::Relaxed);
     let chunks = fixture.open();
-    chunks.lock().replayed();
+    chunks.index.lock().replayed();
     let (hash, data) = chunk(1, 200);
     for purpose in [Purpose::Upload, Purpose::Repair] {
         let refused = chunks.put(hash, &data, purpose);
@@ -153,7 +153,7 @@ async fn room_is_counted() {
 fn compaction_leaves_room_for_the_log() {
     let fixture = Fixture::new();
     let chunks = fixture.open();
-    chunks.lock().replayed();
+    chunks.index.lock().replayed();
     let hashes: Vec<Hash> = (0..30).map(|seed| put(&chunks, seed, 300)).collect();
     let kept: Vec<Hash> = hashes.iter().copied().step_by(5).collect();
     fixture.reference(&chunks, 1, &kept, 0);
@@ -175,7 +175,7 @@ fn compaction_leaves_room_for_the_log() {
 fn a_disk_filled_by_uploads_is_freed() {
     let fixture = Fixture::new();
     let chunks = fixture.open_with(Config::new(16 << 20, false));
-    chunks.lock().replayed();
+    chunks.index.lock().replayed();
     let hashes: Vec<Hash> = (0..160).map(|seed| put(&chunks, seed, 1 << 20)).collect();
     let kept: Vec<Hash> = hashes.into_iter().step_by(3).collect();
     fixture.reference(&chunks, 1, &kept, 0);
@@ -237,7 +237,7 @@ fn a_power_loss_spares_what_was_synced() {
 fn compaction_waits_for_rows() {
     let fixture = Fixture::new();
     let chunks = fixture.open();
-    chunks.lock().replayed();
+    chunks.index.lock().replayed();
     for seed in 1..=2 {
         put(&chunks, seed, 1000);
     }

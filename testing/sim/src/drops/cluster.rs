@@ -89,7 +89,7 @@ impl Cluster {
             "catch_up" => self.machines[at].apply(&self.log, usize::MAX)?,
             "barrier" => {
                 self.machines[at].apply(&self.log, usize::MAX)?;
-                stores.chunks.lock().replayed();
+                stores.chunks.index.lock().replayed();
             }
             "free" => self.machines[at].free().await?,
             "receive" => put()?,

@@ -32,7 +32,7 @@ impl Machine {
             (world::of_host("drops", &disk, &Connections::default(), node), Arc::new(Rows::default()));
         let chunks = Chunks::open(&world, Path::new("/node/extents"), rows.clone(), Config::new(0, true))?;
         let catalogue = Arc::new(Catalogue::open(rows, chunks.clone())?);
-        chunks.lock().assume(node, Provision::default())?;
+        chunks.index.lock().assume(node, Provision::default())?;
         Ok(Machine {
             stores: Copies { node, catalogue, chunks },
             round: None,
@@ -51,7 +51,7 @@ impl Machine {
     pub(super) fn apply(&self, log: &[Entry], count: usize) -> Result<()> {
         let next = self.stores.catalogue.applied().at.map_or(0, |at| at.index as usize + 1);
         self.stores.catalogue.apply(log[next..].iter().take(count).cloned().collect())?;
-        while self.stores.chunks.lock().reconcile_some()? {}
+        while self.stores.chunks.index.lock().reconcile_some()? {}
         Ok(())
     }
 

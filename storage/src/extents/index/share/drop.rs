@@ -27,17 +27,17 @@ impl IndexGuard<'_> {
     /// Notes a pending drop for the next surplus chunks after `after`.
     pub(crate) fn begin_drop(self, after: Option<Hash>) -> Result<PendingDrop, ChunkError> {
         let hashes: Vec<Hash> =
-            self.index.page(b'S', after.as_ref(), HAVE_HASHES)?.into_iter().map(|(hash, _)| hash).collect();
-        let mut share = locked(&self.index.share);
+            self.page(b'S', after.as_ref(), HAVE_HASHES)?.into_iter().map(|(hash, _)| hash).collect();
+        let mut share = locked(&self.share);
         share.pending = hashes.iter().copied().collect();
         share.drops += 1;
         Ok(PendingDrop { number: share.drops, placement: share.placement.clone(), hashes })
     }
 
     /// Takes a chunk out of the pending drop, because somebody is about to count on this copy.
-    pub(in crate::extents) fn cancel_drop(&self, hash: &Hash) {
+    pub(in crate::extents::index) fn cancel_drop(&self, hash: &Hash) {
         if !known_bug::is_back(KnownBug::PinKeepsPendingDrop) {
-            locked(&self.index.share).pending.remove(hash);
+            locked(&self.share).pending.remove(hash);
         }
     }
 
@@ -47,26 +47,26 @@ impl IndexGuard<'_> {
         begun: &PendingDrop,
         mut permitted: Vec<Hash>,
     ) -> Result<Vec<Hash>, ChunkError> {
-        let mut share = locked(&self.index.share);
+        let mut share = locked(&self.share);
         permitted.retain(|hash| share.drops == begun.number && share.pending.remove(hash));
         drop(share);
 
-        let (mut txn, mut dropped) = (Transaction::new(&*self.index.backend), Vec::new());
+        let (mut txn, mut dropped) = (Transaction::new(&*self.backend), Vec::new());
         for hash in permitted {
-            if self.index.is_elsewhere(&hash)?
-                && let Some(at) = self.index.locate(&hash)?
+            if self.is_elsewhere(&hash)?
+                && let Some(at) = self.locate(&hash)?
             {
                 txn.remove(rows::of(b'L', &hash));
                 dropped.push((hash, at));
             }
             self.reconcile(&mut txn, &hash)?;
         }
-        self.index.backend.write(txn.into_batch())?;
-        dropped.iter().for_each(|(_, at)| self.index.disks.lose(at));
+        self.backend.write(txn.into_batch())?;
+        dropped.iter().for_each(|(_, at)| self.disks.lose(at));
 
-        let mut share = locked(&self.index.share);
+        let mut share = locked(&self.share);
         share.dropped_bytes += dropped.iter().map(|(_, at)| at.span()).sum::<u64>();
-        if share.dropped_bytes >= self.index.disks.folder().extent_bytes {
+        if share.dropped_bytes >= self.disks.folder().extent_bytes {
             share.dropped_bytes = 0;
             self.held.wake_collect();
         }

@@ -23,9 +23,9 @@ use gossamer_records::v1::Placement;
 
 pub(crate) use self::drop::PendingDrop;
 pub use self::room::{BulkRefusal, BulkSpace};
-pub(in crate::extents) use self::wanted::Need;
-use super::IndexGuard;
-use crate::extents::{Chunks, locked};
+pub(super) use self::wanted::Need;
+use super::{Index, IndexGuard};
+use crate::extents::{locked, rows};
 use crate::kv::backend::BackendError;
 
 /// What the owner of a machine has decided about its bulk chunks.
@@ -40,7 +40,7 @@ pub struct Provision {
 }
 
 /// Its lock is taken last, and never held during a call to the disk. What concerns rows changes only under the index lock.
-pub(in crate::extents) struct Share {
+pub(super) struct Share {
     /// Until it is known, everything is wanted.
     node: Option<u64>,
     provision: Provision,
@@ -82,7 +82,7 @@ impl Default for Share {
 }
 
 impl Share {
-    pub(in crate::extents) fn follow(&mut self, placement: Arc<Placement>) {
+    pub(super) fn follow(&mut self, placement: Arc<Placement>) {
         self.pending.clear();
         if let Some(node) = self.node {
             let shards = placement.shards_of(node);
@@ -94,13 +94,13 @@ impl Share {
     }
 
     /// Notes that all references, and with them all rows of surplus, were removed.
-    pub(in crate::extents) fn reset(&mut self) {
+    pub(super) fn reset(&mut self) {
         self.pending.clear();
         self.surplus_bytes = 0;
     }
 }
 
-impl Chunks {
+impl Index {
     /// Whether the shard of this chunk is assigned to this node.
     pub(crate) fn is_assigned(&self, hash: &Hash) -> bool {
         locked(&self.share).shards.covers(hash)
@@ -116,7 +116,7 @@ impl Chunks {
         self.knows_references() && !self.is_reconciling()
     }
 
-    /// Whether [`Chunks::replayed`] was called.
+    /// Whether [`IndexGuard::replayed`] was called.
     pub(crate) fn has_replayed(&self) -> bool {
         self.counts.replayed.load(Ordering::Relaxed)
     }
@@ -126,15 +126,8 @@ impl Chunks {
         locked(&self.share).surplus_bytes
     }
 
-    /// Returns the part of [`Chunks::missing_count`] that every node has to store.
-    pub fn missing_common(&self) -> u64 {
-        // A disk that has just gone may have had hash lists.
-        let disks_out = self.disks.count_out() as u64;
-        disks_out + self.counts.health.missing_common() + self.counts.unexpanded.load(Ordering::Relaxed)
-    }
-
     /// Whether the cluster has ever had a placement. If not, every named chunk is wanted, and there is no surplus.
-    pub(in crate::extents) fn is_placed(&self) -> bool {
+    pub(super) fn is_placed(&self) -> bool {
         locked(&self.share).placement.index > 0
     }
 }
@@ -142,8 +135,9 @@ impl Chunks {
 impl IndexGuard<'_> {
     /// Tells the store which node it belongs to.
     pub fn assume(self, node: u64, provision: Provision) -> Result<(), BackendError> {
-        let surplus_bytes = self.index.count_surplus()?;
-        let mut share = locked(&self.index.share);
+        let mut surplus_bytes = 0;
+        self.for_each_row(b'S', |_, value| rows::read_number(value).map(|bytes| surplus_bytes += bytes))?;
+        let mut share = locked(&self.share);
         (share.node, share.provision, share.surplus_bytes) = (Some(node), provision, surplus_bytes);
         // The last run may have ended during a pass, so the placement counts as the first.
         let placement = std::mem::take(&mut share.placement);

@@ -11,7 +11,8 @@ use gossamer_records::placement::{Shards, for_uploads};
 use tokio::time::Instant;
 
 use super::wanted::Need;
-use crate::extents::{Chunks, locked};
+use crate::extents::index::Index;
+use crate::extents::locked;
 use crate::kv::backend::BackendError;
 
 /// How long a node asks for Collects after a refusal: longer than two hurried ones take.
@@ -52,24 +53,39 @@ pub(super) struct Account {
     refused_at: Option<Instant>,
 }
 
-impl Chunks {
+/// Judges how many more bulk chunks the node takes.
+pub struct BulkRoom<'a> {
+    index: &'a Index,
+}
+
+impl Index {
+    /// Returns the judge of the room for bulk chunks.
+    pub fn bulk_room(&self) -> BulkRoom<'_> {
+        BulkRoom { index: self }
+    }
+}
+
+impl BulkRoom<'_> {
     /// Renews [`BulkSpace::total`].
     pub fn measure_bulk_space(&self) -> io::Result<()> {
-        let pool = self.disks.large_pool();
-        let mut disk_bytes = self.disks.space_of(pool)?.free + self.disks.large_bytes();
-        for disk in self.disks.members(pool) {
+        let pool = self.index.disks.large_pool();
+        let mut disk_bytes = self.index.disks.space_of(pool)?.free + self.index.disks.large_bytes();
+        for disk in self.index.disks.members(pool) {
             disk_bytes += locked(&disk.layout).extents.values().map(|extent| extent.dead()).sum::<u64>();
         }
-        disk_bytes = disk_bytes.saturating_sub(self.min_free());
-        locked(&self.share).room.disk_bytes = disk_bytes;
+        disk_bytes = disk_bytes.saturating_sub(self.index.disks.folder().space.reserve.min_free());
+        locked(&self.index.share).room.disk_bytes = disk_bytes;
         Ok(())
     }
 
     /// Returns the space for bulk chunks. Does not block.
     pub fn bulk_space(&self) -> BulkSpace {
-        let (held, missing, unnamed) =
-            (self.bulk_bytes(), self.healing().missing_bytes, locked(&self.unreferenced).bytes());
-        let share = locked(&self.share);
+        let (held, missing, unnamed) = (
+            self.bulk_bytes(),
+            self.index.health().healing().missing_bytes,
+            self.index.unreferenced().bytes(),
+        );
+        let share = locked(&self.index.share);
         let Account { disk_bytes, refused_at, .. } = share.room;
         let default = if share.provision.is_arbiter { disk_bytes / 2 } else { disk_bytes };
         let total = share.provision.space_bytes.map_or(default, |limit| limit.min(disk_bytes));
@@ -92,8 +108,8 @@ impl Chunks {
         if lacking == 0 {
             return Ok(());
         }
-        locked(&self.share).room.refused_at = Some(Instant::now());
-        let is_coming = bytes <= for_uploads(total) && lacking <= locked(&self.unreferenced).garbage();
+        locked(&self.index.share).room.refused_at = Some(Instant::now());
+        let is_coming = bytes <= for_uploads(total) && lacking <= self.index.unreferenced().garbage();
         Err(if is_coming { BulkRefusal::Freeing } else { BulkRefusal::Full(room) })
     }
 
@@ -102,40 +118,41 @@ impl Chunks {
         if !self.limits_bulk() {
             return Ok(missing);
         }
-        let share = locked(&self.share);
+        let share = locked(&self.index.share);
         if share.provision.is_arbiter && share.shards != Shards::NONE {
             // It is about to learn that it needs hardly any of them.
             return Ok(Vec::new());
         }
         drop(share);
         // Surplus does not count, or two full nodes could never exchange shards.
-        let mut room = (self.bulk_space().total + self.surplus_bytes()).saturating_sub(self.bulk_bytes());
+        let mut room =
+            (self.bulk_space().total + self.index.surplus_bytes()).saturating_sub(self.bulk_bytes());
         let mut chosen = Vec::new();
         for hash in missing {
-            match self.need(&hash)? {
+            match self.index.need(&hash)? {
                 Need::Common => chosen.push(hash),
                 Need::Assigned(length) if u64::from(length) <= room => {
                     room -= u64::from(length);
                     chosen.push(hash);
                 }
-                Need::Assigned(_) => locked(&self.share).room.refused_at = Some(Instant::now()),
+                Need::Assigned(_) => locked(&self.index.share).room.refused_at = Some(Instant::now()),
                 Need::Unnamed | Need::Elsewhere => {}
             }
         }
         Ok(chosen)
     }
 
-    /// Returns [`Chunks::large_bytes`], or its last value if that would wait for another thread, which may be waiting for a disk.
+    /// Returns [`DiskSet::large_bytes`], or its last value if that would wait for another thread, which may be waiting for a disk.
     fn bulk_bytes(&self) -> u64 {
         let now: Option<u64> =
-            self.disks.in_use().iter().map(|disk| Some(disk.layout.try_lock().ok()?.large())).sum();
-        let mut share = locked(&self.share);
+            self.index.disks.in_use().iter().map(|disk| Some(disk.layout.try_lock().ok()?.large())).sum();
+        let mut share = locked(&self.index.share);
         share.room.held_bytes = now.unwrap_or(share.room.held_bytes);
         share.room.held_bytes
     }
 
     fn limits_bulk(&self) -> bool {
-        let share = locked(&self.share);
+        let share = locked(&self.index.share);
         share.placement.is_spread() || share.provision.is_arbiter
     }
 }

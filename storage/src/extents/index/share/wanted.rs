@@ -4,10 +4,10 @@ use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
 
 use super::Pass;
-use crate::extents::index::IndexGuard;
+use crate::extents::index::{Index, IndexGuard};
 use crate::extents::lock::yield_lock;
 use crate::extents::rows::{self, Missing};
-use crate::extents::{Chunks, Owner, locked};
+use crate::extents::{Owner, locked};
 use crate::kv::backend::{BackendError, after};
 use crate::kv::transaction::Transaction;
 
@@ -16,7 +16,7 @@ const STEP_ROWS: usize = 512;
 
 /// What the references of a chunk ask of this node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::extents) enum Need {
+pub(in crate::extents::index) enum Need {
     /// No record names it.
     Unnamed,
     /// Every node stores it.
@@ -28,22 +28,22 @@ pub(in crate::extents) enum Need {
 }
 
 impl Need {
-    pub(in crate::extents) fn is_wanted(self) -> bool {
+    pub(in crate::extents::index) fn is_wanted(self) -> bool {
         matches!(self, Need::Common | Need::Assigned(_))
     }
 
-    pub(in crate::extents) fn is_bulk(self) -> bool {
+    pub(in crate::extents::index) fn is_bulk(self) -> bool {
         matches!(self, Need::Assigned(_) | Need::Elsewhere)
     }
 }
 
-impl Chunks {
+impl Index {
     /// Returns whether a record names this chunk, and only other nodes have to store it.
     pub fn is_elsewhere(&self, hash: &Hash) -> Result<bool, BackendError> {
         Ok(!self.is_assigned(hash) && self.need(hash)? == Need::Elsewhere)
     }
 
-    pub(in crate::extents) fn need(&self, hash: &Hash) -> Result<Need, BackendError> {
+    pub(in crate::extents::index) fn need(&self, hash: &Hash) -> Result<Need, BackendError> {
         self.need_in(&Transaction::new(&*self.backend), hash)
     }
 
@@ -65,21 +65,11 @@ impl Chunks {
     }
 
     /// Returns what a single reference asks for.
-    pub(in crate::extents) fn need_of(&self, hash: &Hash, bulk_length: Option<u32>) -> Need {
+    pub(in crate::extents::index) fn need_of(&self, hash: &Hash, bulk_length: Option<u32>) -> Need {
         match bulk_length.filter(|_| self.is_placed()) {
             None => Need::Common,
             Some(length) if self.is_assigned(hash) => Need::Assigned(length),
             Some(_) => Need::Elsewhere,
-        }
-    }
-
-    pub(super) fn count_surplus(&self) -> Result<u64, BackendError> {
-        let (mut after, mut bytes) = (None, 0);
-        loop {
-            let page = self.page(b'S', after.as_ref(), STEP_ROWS)?;
-            let Some((last, _)) = page.last() else { return Ok(bytes) };
-            after = Some(*last);
-            bytes += page.iter().map(|(_, value)| rows::read_number(value)).sum::<Result<u64, _>>()?;
         }
     }
 
@@ -108,22 +98,22 @@ impl Chunks {
 impl IndexGuard<'_> {
     /// Takes one step of the pass over all references. Returns whether there are more.
     pub fn reconcile_some(self) -> Result<bool, BackendError> {
-        let Pass::After(after) = locked(&self.index.share).pass else { return Ok(false) };
-        let page = self.index.referenced(after, STEP_ROWS)?;
-        let mut txn = Transaction::new(&*self.index.backend);
+        let Pass::After(after) = locked(&self.share).pass else { return Ok(false) };
+        let page = self.referenced(after, STEP_ROWS)?;
+        let mut txn = Transaction::new(&*self.backend);
         page.iter().try_for_each(|hash| self.reconcile(&mut txn, hash))?;
-        self.index.backend.write(txn.into_batch())?;
-        locked(&self.index.share).pass = page.last().map_or(Pass::Done, |last| Pass::After(Some(*last)));
+        self.backend.write(txn.into_batch())?;
+        locked(&self.share).pass = page.last().map_or(Pass::Done, |last| Pass::After(Some(*last)));
         Ok(!page.is_empty())
     }
 
     /// Makes the `M` and `S` rows of a chunk agree with its references.
-    pub(in crate::extents) fn reconcile(
+    pub(in crate::extents::index) fn reconcile(
         &self,
         txn: &mut Transaction<'_>,
         hash: &Hash,
     ) -> Result<(), BackendError> {
-        let need = self.index.need_in(txn, hash)?;
+        let need = self.need_in(txn, hash)?;
         let held = txn.get(&rows::key(b'L', hash))?.map(|value| rows::read_location(&value)).transpose()?;
         self.set_surplus(txn, hash, held.filter(|_| need == Need::Elsewhere).map(|at| at.span()))?;
 
@@ -135,9 +125,9 @@ impl IndexGuard<'_> {
             absent.filter(|_| need.is_wanted()).map(|chunk| Missing { is_bulk: need.is_bulk(), ..chunk });
         if now != before {
             // In this order, the count is never too low.
-            now.into_iter().for_each(|chunk| self.index.counts.health.lose(chunk));
+            now.into_iter().for_each(|chunk| self.counts.health.lose(chunk));
             if let Some(chunk) = before {
-                self.index.counts.health.remove_missing(Missing { bad: chunk.bad && now.is_none(), ..chunk });
+                self.counts.health.remove_missing(Missing { bad: chunk.bad && now.is_none(), ..chunk });
             }
             txn.write(row, now.map(rows::missing));
             self.held.wake_repair();
@@ -146,7 +136,7 @@ impl IndexGuard<'_> {
     }
 
     /// Notes that a chunk is surplus of so many bytes, or that it is none.
-    pub(in crate::extents) fn set_surplus(
+    pub(in crate::extents::index) fn set_surplus(
         &self,
         txn: &mut Transaction<'_>,
         hash: &Hash,
@@ -155,7 +145,7 @@ impl IndexGuard<'_> {
         let before = txn.get(&rows::key(b'S', hash))?.map(|value| rows::read_number(&value)).transpose()?;
         if before != bytes {
             txn.write(rows::of(b'S', hash), bytes.map(rows::number));
-            let mut share = locked(&self.index.share);
+            let mut share = locked(&self.share);
             share.surplus_bytes =
                 (share.surplus_bytes + bytes.unwrap_or(0)).saturating_sub(before.unwrap_or(0));
         }

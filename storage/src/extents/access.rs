@@ -1,0 +1,189 @@
+//! Stores, reads and protects chunks, using both extents and index.
+
+use std::collections::BTreeSet;
+use std::io;
+
+use bytes::Bytes;
+use gossamer_records::hash::Hash;
+use gossamer_records::limits::INLINE_BYTES;
+
+use super::disk::is_damage;
+use super::index::Loss;
+use super::record::RECORD_HEADER_BYTES;
+use super::small::span_of_all;
+use super::{ChunkError, Chunks, Payload, Purpose};
+use crate::kv::backend::BackendError;
+
+impl Chunks {
+    /// Stores a chunk whose hash the caller has checked. It is readable when this returns, and durable after `sync`. If the chunk is
+    /// already held, nothing is written, but it is protected as by [`Chunks::pin`].
+    /// `Purpose::Upload` and `Purpose::Repair` respect the reserve; `Purpose::Apply` may use it.
+    pub fn put(&self, hash: Hash, data: &Bytes, purpose: Purpose) -> Result<(), ChunkError> {
+        if self.pin(&[hash])?.is_empty() {
+            return Ok(());
+        }
+        self.disks.sync_if_due()?;
+        let (disk, at, guard) = loop {
+            let (disk, appended) = self.place(&hash, data, purpose)?;
+            let guard = self.index.lock();
+            guard.note_indexed(&disk, &[appended]);
+            // The rows of a disk that is out may have been removed already.
+            if !disk.is_out() {
+                break (disk, appended.0, guard);
+            }
+        };
+        guard.add_chunk(&disk, hash, at, purpose)
+    }
+
+    /// Stores chunks that were fetched from other nodes and whose hashes the caller has checked, like [`Chunks::put`] does. All small
+    /// chunks share one write and one batch of rows.
+    pub fn put_fetched(&self, chunks: &[(Hash, Bytes)]) -> Result<(), ChunkError> {
+        let is_small = |(_, data): &&(Hash, Bytes)| data.len() <= INLINE_BYTES;
+        let (small, large): (Vec<_>, Vec<_>) = chunks.iter().partition(is_small);
+        large.into_iter().try_for_each(|(hash, data)| self.put(*hash, data, Purpose::Repair))?;
+        let hashes: Vec<Hash> = small.iter().map(|(hash, _)| *hash).collect();
+        let mut absent: BTreeSet<Hash> = self.pin(&hashes)?.into_iter().collect();
+        let absent: Vec<_> =
+            small.iter().filter(|(hash, _)| absent.remove(hash)).map(|(hash, data)| (*hash, data)).collect();
+        if absent.is_empty() {
+            return Ok(());
+        }
+        self.disks.sync_if_due()?;
+        self.claim(span_of_all(&absent), Purpose::Repair)?;
+        let appended = self.disks.folder().append_all(&absent)?;
+        Ok(self.index.lock().add_fetched(&absent, &appended)?)
+    }
+
+    /// Returns the chunk's bytes, or `None` if it is not held. Checks only that the record belongs to the chunk; the receiver checks the
+    /// bytes against the hash.
+    pub fn get(&self, hash: &Hash) -> Result<Option<Bytes>, ChunkError> {
+        self.read(hash, false)
+    }
+
+    /// Returns the location of the chunk's bytes, or `None` if it is not held. Does not read them; the receiver checks the hash.
+    pub fn payload(&self, hash: &Hash) -> Result<Option<Payload>, ChunkError> {
+        self.disks.check()?;
+        let mut stale = None;
+        loop {
+            let Some(at) = self.index.locate(hash)? else { return Ok(None) };
+            match self.disks.file(at.extent) {
+                Ok(file) => {
+                    let offset = at.offset + RECORD_HEADER_BYTES as u64;
+                    return Ok(Some(Payload { file, offset, length: at.length }));
+                }
+                // Compaction moved the chunk between the look-up and the opening of the file. The index has the new location.
+                Err(error) if error.kind() == io::ErrorKind::NotFound && stale != Some(at) => {
+                    stale = Some(at)
+                }
+                Err(error) => return Err(error.into()),
+            }
+        }
+    }
+
+    /// Returns the chunk's bytes like [`Chunks::get`], but also checks the hash. A damaged chunk is dropped, and marked as missing if a
+    /// record names it.
+    pub fn get_checked(&self, hash: &Hash) -> Result<Option<Bytes>, ChunkError> {
+        self.read(hash, true)
+    }
+
+    /// Returns the chunk's bytes like [`Chunks::get_checked`], but reads them from the disk itself, as far as the system allows that.
+    pub(crate) fn get_from_disk(&self, hash: &Hash) -> Result<Option<Bytes>, ChunkError> {
+        if let Some(at) = self.index.locate(hash)?
+            && let Ok(file) = self.disks.file(at.extent)
+        {
+            file.drop_cached(at.offset, at.span());
+        }
+        self.get_checked(hash)
+    }
+
+    /// Called when a receiver reports damaged bytes: reads the chunk again from disk, and drops it if it is damaged.
+    pub fn suspect(&self, hash: &Hash) -> Result<(), ChunkError> {
+        match self.get_checked(hash) {
+            Ok(_) | Err(ChunkError::Corrupt(_)) => Ok(()),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Returns those of `hashes` that are not held. The others are protected until the second Collect from now.
+    pub fn pin(&self, hashes: &[Hash]) -> Result<Vec<Hash>, ChunkError> {
+        self.disks.check()?;
+        self.index.lock().pin(hashes)
+    }
+
+    /// Returns whether the chunk is held now. To keep it, use [`Chunks::pin`].
+    pub fn has(&self, hash: &Hash) -> Result<bool, ChunkError> {
+        self.disks.check()?;
+        Ok(self.index.locate(hash)?.is_some())
+    }
+
+    /// Returns whether this chunk is wanted here but not held. If a damaged store has lost the row with the chunk's location, the
+    /// loss is only discovered here, and the chunk is reported to the repair task.
+    pub fn is_missing(&self, hash: &Hash) -> Result<bool, BackendError> {
+        self.index.lock().confirm_missing(hash)
+    }
+
+    /// Returns those of `hashes` that a record names, and that are neither in an extent nor about to be copied there from the log.
+    pub fn lacking(&self, hashes: &[Hash]) -> Result<Vec<Hash>, BackendError> {
+        let mut lacking = Vec::new();
+        if self.refused().is_none() {
+            for hash in hashes {
+                if (self.is_missing(hash)? || self.index.is_elsewhere(hash)?)
+                    && self.index.locate(hash)?.is_none()
+                {
+                    lacking.push(*hash);
+                }
+            }
+        }
+        Ok(lacking)
+    }
+
+    /// Returns the hashes in one chunk of a hash list, or none if this node lacks it.
+    pub fn listed_in(&self, list: &Hash) -> Result<Vec<Hash>, ChunkError> {
+        match self.get_checked(list) {
+            Err(ChunkError::Corrupt(_)) => Ok(Vec::new()),
+            held => Ok(held?.and_then(|content| Hash::list(&content).ok()).unwrap_or_default()),
+        }
+    }
+
+    /// Checks a chunk of this extent by [`Chunks::get_from_disk`]. Returns the number of bytes read, or 0 if the chunk has moved or gone.
+    pub(crate) fn reread(&self, extent: u64, hash: &Hash) -> Result<u64, ChunkError> {
+        if self.index.locate(hash)?.is_none_or(|at| at.extent != extent) {
+            return Ok(0);
+        }
+        Ok(self.get_from_disk(hash)?.map_or(0, |data| data.len() as u64))
+    }
+
+    fn read(&self, hash: &Hash, check: bool) -> Result<Option<Bytes>, ChunkError> {
+        self.disks.check()?;
+        let mut stale = None;
+        loop {
+            let Some(at) = self.index.locate(hash)? else { return Ok(None) };
+            let unreadable = match self.disks.read_record(hash, &at) {
+                Ok(Some(data)) if !check || Hash::of(&data) == *hash => return Ok(Some(data)),
+                Ok(Some(_)) => {
+                    self.disks.void_damaged(&at);
+                    None
+                }
+                Ok(None) => None,
+                // Compaction moved the chunk between the look-up and the read. The index has the new location.
+                Err(error) if error.kind() == io::ErrorKind::NotFound && stale != Some(at) => {
+                    stale = Some(at);
+                    continue;
+                }
+                Err(error) => {
+                    self.disks.disk_of(at.extent).iter().for_each(|disk| disk.check_presence());
+                    if !self.disks.is_reachable(&at) {
+                        continue;
+                    } else if !is_damage(&error) {
+                        return Err(error.into());
+                    }
+                    Some(error)
+                }
+            };
+            tracing::warn!(%hash, extent = at.extent, offset = at.offset, error = ?unreadable, "chunk is damaged on disk");
+            if self.index.lock().forget(hash, &at, Loss::Disk)? {
+                return Err(ChunkError::Corrupt(*hash));
+            }
+        }
+    }
+}
