@@ -81,10 +81,10 @@ impl DiskMonitor {
     pub fn new(blocking: Blocking, chunks: Arc<Chunks>, calls: PendingCalls) -> Self {
         // An error shows at the first check.
         let _ = chunks.index.bulk_room().measure_bulk_space();
-        let space = chunks.space().unwrap_or_default();
+        let space = chunks.space.measure().unwrap_or_default();
         let status = watch::Sender::new(DiskStatus {
             space,
-            reserve_bytes: chunks.min_free(),
+            reserve_bytes: chunks.space.min_free(),
             ..DiskStatus::default()
         });
         DiskMonitor { blocking, chunks, calls, checking: Arc::default(), status }
@@ -149,9 +149,10 @@ impl DiskMonitor {
     }
 
     fn check_blocking(&self, probe: Probe) {
-        let checked = self.chunks.space().and_then(|space| {
-            self.status
-                .send_modify(|status| (status.space, status.reserve_bytes) = (space, self.chunks.min_free()));
+        let checked = self.chunks.space.measure().and_then(|space| {
+            self.status.send_modify(|status| {
+                (status.space, status.reserve_bytes) = (space, self.chunks.space.min_free())
+            });
             self.chunks.index.bulk_room().measure_bulk_space()?;
             let has_room = self.status.borrow().has_room();
             let is_due = probe == Probe::Always || space.lacks_inodes || self.chunks.disks.needs_probe();

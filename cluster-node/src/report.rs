@@ -243,7 +243,7 @@ impl Sources {
         let jobs = node.config.backup.progress.borrow().clone();
         let backups =
             access.as_ref().filter(|_| view.voters.contains(&view.id)).map(|access| access.backups.clone());
-        let outlook = node.chunks.outlook();
+        let outlook = node.chunks.space.outlook();
         let (healing, scrub) = (node.chunks.index.health().healing(), self.scrub.standing());
         let (vote, confirmed) = (node.raft.saved_vote(), node.raft.confirmed());
         debug_assert!(before.vote.as_ref().map(vote_order) <= vote.as_ref().map(vote_order));
@@ -269,8 +269,8 @@ impl Sources {
             needs_collect: outlook.needs_collect || node.chunks.index.bulk_room().bulk_space().needs_collect,
             share: (has_rows && level >= level::PLACEMENT).then(|| node.spread.share()),
             spread: node.spread.summary().filter(|_| view.leading),
-            releasable_bytes: node.chunks.releasable_bytes(),
-            lacking_bytes: node.chunks.shortfall().lacking_bytes,
+            releasable_bytes: node.chunks.undo.releasable_bytes(),
+            lacking_bytes: node.chunks.undo.shortfall().lacking_bytes,
             history: (has_rows && level >= level::HISTORY).then(|| self.history(cached.reach)),
             reads_served: self.served.load(Ordering::Relaxed),
             writes_served: self.led.load(Ordering::Relaxed),

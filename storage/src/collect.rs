@@ -9,7 +9,9 @@ use gossamer_world::World;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::extents::{ChunkError, Chunks, Urgency, Vacated, take_inventory};
+use super::extents::compact::{Vacated, compact_one, cut, is_draining};
+use super::extents::free::{free_some, swept, unlink_some};
+use super::extents::{ChunkError, Chunks, Urgency, take_inventory};
 
 /// Number of chunks examined in one step, during which the index is locked.
 const STEP_CHUNKS: usize = 1024;
@@ -82,19 +84,19 @@ async fn tag_deferred(world: &World, chunks: &Arc<Chunks>) {
 pub async fn sweep(world: &World, chunks: &Arc<Chunks>, pause: Duration) -> Result<(), ChunkError> {
     let (number, mut after) = (chunks.index.collect_number(), None);
     loop {
-        after = step(world, chunks, move |chunks| chunks.free_some(after, STEP_CHUNKS)).await?;
+        after = step(world, chunks, move |chunks| free_some(chunks, after, STEP_CHUNKS)).await?;
         if after.is_none() {
             break;
         }
         tokio::task::yield_now().await;
     }
-    chunks.swept(number);
+    swept(chunks, number);
     compact(world, chunks, pause).await?;
     take_inventories(world, chunks).await
 }
 
 async fn between_collects(world: &World, chunks: &Arc<Chunks>) -> Result<(), ChunkError> {
-    if step(world, chunks, Chunks::review).await? != Urgency::Relaxed || chunks.is_draining() {
+    if step(world, chunks, |chunks| chunks.space.review()).await? != Urgency::Relaxed || is_draining(chunks) {
         compact(world, chunks, STEP_PAUSE).await?;
     }
     take_inventories(world, chunks).await
@@ -104,13 +106,13 @@ async fn between_collects(world: &World, chunks: &Arc<Chunks>) -> Result<(), Chu
 async fn compact(world: &World, chunks: &Arc<Chunks>, pause: Duration) -> Result<(), ChunkError> {
     let number = chunks.index.collect_number();
     loop {
-        while step(world, chunks, |chunks| chunks.unlink_some(UNLINK_BYTES)).await? > 0 {
+        while step(world, chunks, |chunks| unlink_some(chunks, UNLINK_BYTES)).await? > 0 {
             sleep(pause).await;
         }
         if chunks.index.collect_number() != number {
             return Ok(());
         }
-        match step(world, chunks, Chunks::compact_one).await? {
+        match step(world, chunks, compact_one).await? {
             None => return Ok(()),
             Some(Vacated::Extent | Vacated::Nothing) => {}
             Some(Vacated::Tail(tail)) => {
@@ -120,7 +122,7 @@ async fn compact(world: &World, chunks: &Arc<Chunks>, pause: Duration) -> Result
                 }
                 // What readers have sent may still be in a socket, which shares its pages with the file.
                 sleep(pause).await;
-                step(world, chunks, move |chunks| chunks.cut(&tail)).await?;
+                step(world, chunks, move |chunks| cut(chunks, &tail)).await?;
             }
         }
     }

@@ -171,7 +171,7 @@ impl Copies {
             None => is_back(KnownBug::DrainedWithoutPlacement),
             Some(duty) => duty == Duty::Draining,
         };
-        let is_empty = !self.chunks.has_unused_disk()
+        let is_empty = !self.chunks.undo.has_unused_disk()
             && self.chunks.index.is_settled()
             && self.chunks.index.surplus_bytes() == 0;
         // A Raft snapshot may just have removed all references.

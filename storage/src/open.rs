@@ -234,7 +234,11 @@ async fn open(config: &Config, folder: &Folder) -> Result<Storage, OpenError> {
         // This may replace all rows, and then sled may fail, too.
         let snapshots = without_panic(|| open_snapshots(&world, &dir.join("snapshots"), &catalogue, purged))?;
         let rows = dir.join("catalogue").join(on_disk::ROWS_DIR);
-        chunks.reserve().charge_to_reserve(vec![rows, dir.join("catalogue/changes"), dir.join("snapshots")]);
+        chunks.space.reserve().charge_to_reserve(vec![
+            rows,
+            dir.join("catalogue/changes"),
+            dir.join("snapshots"),
+        ]);
         config.progress.begin(Step::Replay);
         Ok((snapshots, chunks, disks, catalogue, changes, gate))
     });

@@ -66,8 +66,8 @@ impl Refill {
     pub fn begin(&self) {
         let held = self.log.indexes();
         if self.chunks.missing_count() > 0 && !held.is_empty() {
-            self.chunks.refuse(held.start);
-            self.chunks.refuse(held.end - 1);
+            self.chunks.refused.refuse(held.start);
+            self.chunks.refused.refuse(held.end - 1);
         }
     }
 
@@ -79,7 +79,7 @@ impl Refill {
     /// Goes once through the range of entries whose chunks were refused. Ends early on shutdown, or if there is no room for the next file.
     pub async fn pass(&self, shutdown: &CancellationToken) -> Result<(), RefillError> {
         let _alone = self.passing.lock().await;
-        let Some(refused) = self.chunks.refused() else { return Ok(()) };
+        let Some(refused) = self.chunks.refused.range() else { return Ok(()) };
         // The chunks of later entries may still be stored when the entries are applied.
         let applied = self.catalogue.applied().at.map_or(0, |at| at.index);
         let (first, end) = (*refused.start(), applied.min(*refused.end()) + 1);
@@ -93,7 +93,7 @@ impl Refill {
             taken += self.world.blocking.run(move || take(&chunks, entries)).await?;
         }
         if next >= end {
-            self.chunks.accept(end - 1);
+            self.chunks.refused.accept(end - 1);
         }
         if taken > 0 {
             tracing::info!(chunks = taken, "small files that did not fit before are now stored");
@@ -136,7 +136,7 @@ fn take(chunks: &Chunks, entries: Vec<(u64, Bytes)>) -> Result<usize, RefillErro
     chunks.sync()?;
     chunks.index.lock().settle(&taken)?;
     if let Some(index) = done {
-        chunks.accept(index);
+        chunks.refused.accept(index);
     }
     stopped.map_or(Ok(taken.len()), Err)
 }

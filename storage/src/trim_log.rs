@@ -76,7 +76,7 @@ pub async fn run(storage: Storage, blocking: Blocking, cut: Arc<dyn Cut>, shutdo
 async fn trim(storage: Storage, blocking: Blocking, cut: &dyn Cut) {
     let Storage { log, snapshots, chunks, catalogue, .. } = storage;
     let surplus = Arc::new(LogSurplus { log, snapshots, trimming_bytes: 0.into(), is_overdue: false.into() });
-    chunks.count_on(&surplus);
+    chunks.space.count_on(&surplus);
     let (mut flushed, mut began) = (None, None);
     loop {
         sleep(CHECK_INTERVAL).await;
@@ -84,7 +84,9 @@ async fn trim(storage: Storage, blocking: Blocking, cut: &dyn Cut) {
         let due = match surplus.log.closed().is_empty() {
             true => None,
             false => {
-                blocking.run(move || asked.due(chunks.folder_space().ok()?.free, chunks.room().ok()?)).await
+                blocking
+                    .run(move || asked.due(chunks.space.folder_space().ok()?.free, chunks.space.room().ok()?))
+                    .await
             }
         };
         let first = due.as_ref().map(|closed| closed.first_sequence);

@@ -18,7 +18,7 @@ const REST_FACTOR: u32 = 100;
 
 /// Runs until shutdown.
 pub async fn run(world: World, catalogue: Arc<Catalogue>, chunks: Arc<Chunks>, shutdown: CancellationToken) {
-    chunks.count_on_undo(&catalogue);
+    chunks.undo.count_on_undo(&catalogue);
     let checks = async {
         let mut last = Measured { of: v1::Retained::default(), rests_until: Instant::now() };
         loop {
@@ -47,18 +47,18 @@ fn check(catalogue: &Catalogue, chunks: &Chunks, mut last: Measured) -> Result<M
     }
     let (retained, began) = (catalogue.retained(), Instant::now());
     let old = [retained.undo, retained.snapshots, retained.versions].into_iter().flatten();
-    chunks.reserve().reserve_for(catalogue.file_count() + old.map(|usage| usage.records).sum::<u64>());
+    chunks.space.reserve().reserve_for(catalogue.file_count() + old.map(|usage| usage.records).sum::<u64>());
     let is_due = retained != last.of && began >= last.rests_until && is_nearly_full(chunks)?;
-    if is_due || chunks.awaits_measurement(&retained) {
-        chunks.note_releasable(retained, catalogue.releasable(chunks)?.bytes());
+    if is_due || chunks.undo.awaits_measurement(&retained) {
+        chunks.undo.note_releasable(retained, catalogue.releasable(chunks)?.bytes());
         last = Measured { of: retained, rests_until: began + began.elapsed() * REST_FACTOR };
     }
-    chunks.judge_shortfall()?;
+    chunks.space.judge_shortfall()?;
     Ok(last)
 }
 
 /// Holds well before `gossamer status` would warn of the disk, so that the warning can take undo into account.
 fn is_nearly_full(chunks: &Chunks) -> Result<bool, ChunkError> {
-    let space = chunks.space()?;
-    Ok(space.free < (space.total / 8).max(chunks.min_free().saturating_mul(3)))
+    let space = chunks.space.measure()?;
+    Ok(space.free < (space.total / 8).max(chunks.space.min_free().saturating_mul(3)))
 }

@@ -100,7 +100,7 @@ async fn take(
         if of_client {
             header.onward = route.targets_of(&header.hash);
         } else {
-            port.config.chunks.arriving().note();
+            port.config.chunks.arriving.note();
         }
         frames.wait_for_bytes().await?;
         let cost = cost(header.length);
@@ -172,5 +172,5 @@ fn note_stored(port: &Port, hash: Hash, sender: Option<ChunkSender>) {
     if let Some(sender) = sender {
         port.config.tickets.note(sender, &hash);
     }
-    port.config.chunks.arriving().came(hash);
+    port.config.chunks.arriving.came(hash);
 }

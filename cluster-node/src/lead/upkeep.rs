@@ -140,7 +140,7 @@ impl Upkeep {
 
     /// Returns whether a voter is short of room that a Collect would free or most files are gone, and the last one is long enough ago.
     async fn is_collect_urgent(&mut self, lead: &Lead) -> bool {
-        let own = lead.node.chunks.outlook();
+        let own = lead.node.chunks.space.outlook();
         let pinning = Duration::from_secs(own.uploading_bytes / PINNED_BYTES_PER_SECOND);
         if self.collected.elapsed()
             < LOW_SPACE_COLLECT_INTERVAL.max(pinning).min(lead.node.config.collect_every)

@@ -128,7 +128,7 @@ async fn apply_all(world: &World, storage: &Storage, terms: &Terms) -> io::Resul
     let refill = Refill::new(world, log, catalogue, chunks);
     refill.begin();
     refill.pass(&CancellationToken::new()).await.map_err(io::Error::other)?;
-    match chunks.refused() {
+    match chunks.refused.range() {
         None => Ok(()),
         Some(_) => {
             let why = "there is no room for files that only the log has";

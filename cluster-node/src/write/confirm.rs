@@ -58,7 +58,7 @@ async fn gather(
 ) -> Result<v1::SealAnswer, Failure> {
     let (chunks, blocking) = (&context.node.chunks, context.node.world.blocking);
     loop {
-        let arrivals = chunks.arriving().watch();
+        let arrivals = chunks.arriving.watch();
         let held = pin_durably(context, hashes.to_vec(), request.depth).await.map_err(pin_failed)?;
         if held.missing.is_empty() {
             let collect_number = held.collect_number;
@@ -87,7 +87,7 @@ fn would_all_fit(chunks: &Chunks, hashes: &[Hash]) -> Result<(), ChunkError> {
     let absent = hashes.iter().filter(|hash| !chunks.has(hash).unwrap_or(false)).count();
     match absent.saturating_sub(1) {
         0 => Ok(()),
-        whole => chunks.would_fit(whole as u64 * CHUNK_BYTES as u64),
+        whole => chunks.space.would_fit(whole as u64 * CHUNK_BYTES as u64),
     }
 }
 

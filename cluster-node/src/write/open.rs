@@ -83,13 +83,13 @@ async fn version(context: &WriteContext, name: &str) -> Result<Option<u64>, Stop
 
 /// Refuses an upload early that would fill the disk. The final check is made when chunks are stored.
 async fn has_space(context: &WriteContext, to_come: u64) -> Result<(), Stop> {
-    let reserve = context.node.chunks.min_free();
+    let reserve = context.node.chunks.space.min_free();
     let is_enough = |free: u64| free.saturating_sub(reserve) >= to_come;
     // Only the file system itself may cause a refusal, because space may have been freed a moment ago.
-    if context.node.chunks.free_now().is_some_and(is_enough) {
+    if context.node.chunks.space.free_now().is_some_and(is_enough) {
         return Ok(());
     }
-    context.chunks(move |chunks| chunks.would_fit(to_come)).await.map_err(|error| {
+    context.chunks(move |chunks| chunks.space.would_fit(to_come)).await.map_err(|error| {
         let mut failure = answer::chunks_failed(&error);
         if failure.code() == Code::NoSpace {
             failure.message = format!("{} are needed on the leader, where {error}", size::bytes(to_come));

@@ -28,8 +28,8 @@ pub(super) async fn put(context: &WriteContext, task: v1::Put, term: u64) -> Res
     context.leads(term)?;
     // Apply must not fail, so it may use the reserve. Writes by clients are therefore refused here if they would need it.
     let bytes = task.data.len() as u64;
-    if !context.node.chunks.has_room_now(bytes)
-        && let Err(refusal) = context.chunks(move |chunks| chunks.has_room(bytes)).await
+    if !context.node.chunks.space.has_room_now(bytes)
+        && let Err(refusal) = context.chunks(move |chunks| chunks.space.has_room(bytes)).await
     {
         return Err(context.without_room(bytes, refusal.into()).await);
     }

@@ -15,7 +15,7 @@ pub trait ChunkRefs: Send + Sync {
 
 impl ChunkRefs for Chunks {
     fn refuse(&self, index: u64) {
-        Chunks::refuse(self, index);
+        self.refused.refuse(index);
     }
 
     fn lock(&self) -> Box<dyn LockedIndex + '_> {

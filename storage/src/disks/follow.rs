@@ -190,7 +190,7 @@ impl Disks {
         let disks = [folder].into_iter().chain(bays.iter_mut().map(|bay| bay.report(chunks))).collect();
         let now = DiskReports { disks, revision: list.revision };
         let unused = [DiskUse::Absent, DiskUse::Hanging, DiskUse::Failed, DiskUse::Opening];
-        chunks.note_unused_disks(now.disks.iter().filter(|disk| unused.contains(&disk.state())).count());
+        chunks.undo.note_unused_disks(now.disks.iter().filter(|disk| unused.contains(&disk.state())).count());
         let before = self.reports.send_replace(now.clone());
         for disk in &now.disks {
             if matches!(disk.state(), DiskUse::Absent | DiskUse::Hanging | DiskUse::Failed)

@@ -8,6 +8,8 @@ use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
 use super::*;
+use crate::extents::compact::compact_one;
+use crate::extents::free::unlink_some;
 use crate::extents::tests::{Fixture, chunk, put};
 use crate::extents::{ChunkError, Chunks, Config, Purpose, Remedy, take_inventory};
 
@@ -121,7 +123,7 @@ fn every_disk_adds_room() {
     let deleted: Vec<Hash> = hashes.iter().copied().step_by(2).collect();
     machine.fixture.dereference(&chunks, 1, &deleted, 0);
     (1..=2).for_each(|number| machine.fixture.collect(&chunks, number));
-    chunks.would_fit(3 << 20).unwrap();
+    chunks.space.would_fit(3 << 20).unwrap();
     assert_eq!(readable(&chunks, &hashes), hashes.len() - deleted.len());
 }
 
@@ -184,10 +186,10 @@ fn a_disk_is_absent() {
     assert_eq!(states(&disks, &chunks), [DiskUse::Working, DiskUse::Absent]);
     assert!(matches!(machine.add(1, b"ours"), Err(DiskError::Absent(_))));
     let retained = Retained { undo: Some(Usage { records: 1, bytes: 500 }), ..Retained::default() };
-    assert_eq!(chunks.releasable_at_most(&retained), 0, "undo waits for the disk");
+    assert_eq!(chunks.undo.releasable_at_most(&retained), 0, "undo waits for the disk");
     memory.set_back(&copy);
     assert_eq!((states(&disks, &chunks)[1], readable(&chunks, &hashes)), (DiskUse::Working, 8));
-    assert_eq!(chunks.releasable_at_most(&retained), 500);
+    assert_eq!(chunks.undo.releasable_at_most(&retained), 500);
 
     let copy = memory.durable_copy();
     memory.wipe();
@@ -241,8 +243,8 @@ fn no_confirmed_chunk_is_lost() {
                     (disks, chunks) = machine.start();
                 }
                 6 | 7 => disks.check(&chunks).unwrap(),
-                8 | 9 => _ = chunks.compact_one(),
-                10 => _ = chunks.unlink_some(u64::MAX).and_then(|_| take_inventory(&chunks.disks)),
+                8 | 9 => _ = compact_one(&chunks),
+                10 => _ = unlink_some(&chunks, u64::MAX).and_then(|_| take_inventory(&chunks.disks)),
                 _ => {
                     let ((hash, data), mark) =
                         (&contents[random.random_range(0..30)], chunks.disks.disk_mark());

@@ -24,7 +24,7 @@ impl Chunks {
         }
         self.disks.sync_if_due()?;
         let (disk, at, guard) = loop {
-            let (disk, appended) = self.place(&hash, data, purpose)?;
+            let (disk, appended) = self.space.place(&hash, data, purpose)?;
             let guard = self.index.lock();
             guard.note_indexed(&disk, &[appended]);
             // The rows of a disk that is out may have been removed already.
@@ -49,7 +49,7 @@ impl Chunks {
             return Ok(());
         }
         self.disks.sync_if_due()?;
-        self.claim(span_of_all(&absent), Purpose::Repair)?;
+        self.space.claim(span_of_all(&absent), Purpose::Repair)?;
         let appended = self.disks.folder().append_all(&absent)?;
         Ok(self.index.lock().add_fetched(&absent, &appended)?)
     }
@@ -125,7 +125,7 @@ impl Chunks {
     /// Returns those of `hashes` that a record names, and that are neither in an extent nor about to be copied there from the log.
     pub fn lacking(&self, hashes: &[Hash]) -> Result<Vec<Hash>, BackendError> {
         let mut lacking = Vec::new();
-        if self.refused().is_none() {
+        if self.refused.range().is_none() {
             for hash in hashes {
                 if (self.is_missing(hash)? || self.index.is_elsewhere(hash)?)
                     && self.index.locate(hash)?.is_none()

@@ -71,11 +71,6 @@ impl ArrivalTracker {
 }
 
 impl Chunks {
-    /// Returns the tracker of chunks that other nodes are forwarding.
-    pub fn arriving(&self) -> &ArrivalTracker {
-        &self.arriving
-    }
-
     /// Returns the chunks of `missing` that other nodes do not forward. Waits as long as chunks keep arriving.
     pub async fn await_arriving(
         self: &Arc<Self>,
@@ -138,10 +133,10 @@ mod tests {
         let chunks = fixture.open();
         let other = chunk(9, 100).0;
         for (seed, others) in [(0, 1), (1, 2 * MAX_UNSEEN_ARRIVALS)] {
-            let (began, arrivals, hash) = (Instant::now(), chunks.arriving().watch(), chunk(seed, 100).0);
+            let (began, arrivals, hash) = (Instant::now(), chunks.arriving.watch(), chunk(seed, 100).0);
             put(&chunks, seed, 100);
-            chunks.arriving().came(hash);
-            (0..others).for_each(|_| chunks.arriving().came(other));
+            chunks.arriving.came(hash);
+            (0..others).for_each(|_| chunks.arriving.came(other));
             assert_eq!(chunks.await_watched(Blocking::Inline, arrivals, vec![hash]).await.unwrap(), []);
             assert_eq!(began.elapsed(), Duration::ZERO);
         }
@@ -157,10 +152,10 @@ mod tests {
         let began = Instant::now();
         let forward = async {
             for seed in 0..2 {
-                chunks.arriving().note();
+                chunks.arriving.note();
                 tokio::time::sleep(Duration::from_millis(150)).await;
                 put(&chunks, seed, 100);
-                chunks.arriving().came(chunk(seed, 100).0);
+                chunks.arriving.came(chunk(seed, 100).0);
             }
         };
         let (rest, ()) = tokio::join!(chunks.await_arriving(Blocking::Inline, hashes.clone()), forward);

@@ -1,4 +1,5 @@
 //! Moves the live chunks out of extents with dead space. [`super::space`] decides how much of an extent has to be dead.
+//! A disk that no longer takes large chunks is drained in the same way.
 //!
 //! If the disk has no room for all copies, an extent is emptied from its end, and cut shorter after each part.
 //!
@@ -13,21 +14,24 @@ use gossamer_world::File;
 use gossamer_world::files::Mode;
 
 use super::append::{AppendedRecord, Extent};
-use super::disk::Disk;
+use super::disk::{Disk, is_damage};
+use super::disk_set::Pool;
 use super::index::Copied;
 use super::lock::yield_lock;
-use super::space::pressure::Urgency;
-use super::walk::Records;
-use super::{ChunkError, Chunks, Purpose, locked};
+use super::record::EXTENT_HEADER_BYTES;
+use super::scan::Records;
+use super::space::Urgency;
+use super::{ChunkError, Chunks, Purpose, locked, rows};
+use crate::kv::backend::BackendError;
 
 /// Number of chunks whose rows are moved in one batch, while the index is locked. An extent may have a hundred thousand small ones.
 const STEP_CHUNKS: usize = 1024;
 
 /// What a step of compaction has left without live chunks.
 pub(crate) enum Vacated {
-    /// A whole extent, for [`Chunks::unlink_some`].
+    /// A whole extent, for [`super::free::unlink_some`].
     Extent,
-    /// The end of an extent, for [`Chunks::cut`].
+    /// The end of an extent, for [`cut`].
     Tail(Tail),
     /// Nothing, for lack of room. Another extent may need less.
     Nothing,
@@ -35,7 +39,7 @@ pub(crate) enum Vacated {
 
 /// Where chunks move.
 #[derive(Clone, Copy)]
-pub(super) enum Destination<'a> {
+enum Destination<'a> {
     /// To the end of their own disk, whose reserve they may use.
     Same(&'a Arc<Disk>),
     OtherDisks,
@@ -57,154 +61,201 @@ impl Tail {
     }
 }
 
-impl Chunks {
-    /// Empties one extent, or as much of it as there is room for: one with enough dead space, or one of several short extents that restarts
-    /// have left. Its chunks stay readable all the time. Returns `None` if there is nothing to do.
-    pub(crate) fn compact_one(&self) -> Result<Option<Vacated>, ChunkError> {
-        self.pressure.iter().for_each(|pressure| locked(pressure).copied_bytes = 0);
-        for (disk, urgency) in self.review_disks()? {
-            if let Some(vacated) = self.compact_on(&disk, urgency)? {
-                return Ok(Some(vacated));
-            }
+/// Empties one extent, or as much of it as there is room for: one with enough dead space, or one of several short extents that restarts
+/// have left. Its chunks stay readable all the time. Returns `None` if there is nothing to do.
+pub(crate) fn compact_one(chunks: &Chunks) -> Result<Option<Vacated>, ChunkError> {
+    [Pool::Folder, Pool::Large].into_iter().for_each(|pool| chunks.space.pressure(pool).copying(0));
+    for (disk, urgency) in chunks.space.review_disks()? {
+        if let Some(vacated) = compact_on(chunks, &disk, urgency)? {
+            return Ok(Some(vacated));
         }
-        for disk in self.disks.in_use().iter().filter(|disk| !disk.takes_large()) {
-            if self.drain_one(disk)? {
-                return Ok(Some(Vacated::Extent));
-            }
-        }
-        Ok(None)
     }
-
-    fn compact_on(&self, disk: &Arc<Disk>, urgency: Urgency) -> Result<Option<Vacated>, ChunkError> {
-        let budget = disk.space.reserve.copy_budget(disk.space.last_free());
-        let Some((number, extent)) = self.choose(disk, urgency, budget) else { return Ok(None) };
-        let mut records = self.live_records(number, extent.live)?;
-        let moving = records.split_off(first_to_move(&records, budget));
-        self.disks.pools_of(disk).for_each(|pool| self.pressure(pool).copied_bytes = bytes_of(&moving));
-        self.move_chunks(moving, Destination::Same(disk))?;
-        let Some((_, last)) = records.last() else {
-            // If the index has lost rows, the extent would otherwise never count as empty.
-            locked(&disk.layout).lose_rest(number);
-            self.disks.pools_of(disk).for_each(|pool| self.pressure(pool).compacted(extent.dead()));
+    for disk in chunks.disks.in_use().iter().filter(|disk| !disk.takes_large()) {
+        if drain_one(chunks, disk)? {
             return Ok(Some(Vacated::Extent));
+        }
+    }
+    Ok(None)
+}
+
+fn compact_on(chunks: &Chunks, disk: &Arc<Disk>, urgency: Urgency) -> Result<Option<Vacated>, ChunkError> {
+    let budget = disk.space.reserve.copy_budget(disk.space.last_free());
+    let Some((number, extent)) = choose(chunks, disk, urgency, budget) else { return Ok(None) };
+    let mut records = live_records(chunks, number, extent.live)?;
+    let moving = records.split_off(first_to_move(&records, budget));
+    chunks.disks.pools_of(disk).for_each(|pool| chunks.space.pressure(pool).copying(bytes_of(&moving)));
+    move_chunks(chunks, moving, Destination::Same(disk))?;
+    let Some((_, last)) = records.last() else {
+        // If the index has lost rows, the extent would otherwise never count as empty.
+        locked(&disk.layout).lose_rest(number);
+        chunks.disks.pools_of(disk).for_each(|pool| chunks.space.pressure(pool).compacted(extent.dead()));
+        return Ok(Some(Vacated::Extent));
+    };
+    if last.offset + last.span() >= extent.end {
+        locked(&disk.layout).extents.entry(number).and_modify(|extent| extent.blocked_by = last.span());
+        return Ok(Some(Vacated::Nothing));
+    }
+    let former_handle = Arc::downgrade(&disk.file(number)?);
+    disk.handles.forget(number);
+    Ok(Some(Vacated::Tail(Tail { disk: disk.clone(), extent: number, offset: last.end(), former_handle })))
+}
+
+/// Gives the space of a tail back to the file system.
+pub(crate) fn cut(chunks: &Chunks, tail: &Tail) -> Result<(), ChunkError> {
+    let disk = &*tail.disk;
+    // Neither index nor inventory may name these records after a crash.
+    chunks.index.flush()?;
+    disk.remove_inventory(tail.extent)?;
+    disk.sync_names()?;
+    let file = disk.files.open(&disk.path(tail.extent), Mode::Write)?;
+    let bytes = file.len()?.saturating_sub(tail.offset);
+    chunks.disks.pools_of(disk).for_each(|pool| chunks.space.pressure(pool).removing(bytes));
+    file.set_len(tail.offset).and_then(|()| file.sync_data()).map_err(|error| disk.failed_write(error))?;
+    locked(&disk.layout).extents.entry(tail.extent).and_modify(|extent| extent.end = tail.offset);
+    Ok(())
+}
+
+/// Returns the extent that yields the most space for the least work, if any is worth it.
+fn choose(chunks: &Chunks, disk: &Disk, urgency: Urgency, budget: u64) -> Option<(u64, Extent)> {
+    // A row that appeared later would look like that of a record with a damaged header.
+    let guard = chunks.index.lock();
+    let mut layout = guard.lock_layout(disk);
+    let is_sparse = |extent: &Extent| urgency.takes(extent) && extent.blocked_by <= budget;
+    // Closed before anything is copied into it, which would then have to be copied again.
+    if urgency != Urgency::Relaxed && layout.active().as_ref().is_some_and(is_sparse) {
+        layout.close_active();
+    }
+    let is_short =
+        |extent: &Extent| extent.live * 2 < disk.extent_bytes && extent.live.max(extent.blocked_by) <= budget;
+    let several = layout.sealed().filter(|(_, extent)| extent.live > 0 && is_short(extent)).count() > 1;
+    let wanted = layout.sealed().filter(|(_, extent)| is_sparse(extent) || several && is_short(extent));
+    wanted.min_by_key(|(_, extent)| ((extent.live << 16) / extent.end.max(1), extent.live))
+}
+
+/// Returns the records that the index points to, in the order of their offsets. They should have `live` bytes.
+fn live_records(chunks: &Chunks, number: u64, live: u64) -> Result<Records, ChunkError> {
+    let (mut records, mut all) = (Records::new(), records_of(chunks, number)?);
+    // In this order, successive rows share a page of the index.
+    all.sort_unstable_by_key(|(hash, _)| *hash);
+    for (hash, at) in all {
+        if chunks.index.locate(&hash)? == Some(at) {
+            records.push((hash, at));
+        }
+    }
+    if bytes_of(&records) < live {
+        // A scan misses a record with a damaged header, although its chunk may be whole.
+        records = rows_into(chunks, number)?;
+    }
+    records.sort_unstable_by_key(|(_, at)| at.offset);
+    Ok(records)
+}
+
+/// Moves chunks. If only some can be copied, these are moved.
+fn move_chunks(chunks: &Chunks, records: Records, to: Destination<'_>) -> Result<(), ChunkError> {
+    let mut copies = Vec::new();
+    let copied = copy(chunks, records, to, &mut copies);
+    // A chunk's old record may be given up only when the new record is durable.
+    let disks: BTreeMap<_, _> = copies.iter().map(|copy| (copy.disk.slot, &copy.disk)).collect();
+    let mut moved = disks.values().try_for_each(|disk| disk.sync());
+    // In this order, successive rows share a page of the index.
+    copies.sort_unstable_by_key(|copy| (copy.disk.slot, copy.hash));
+    for (step, part) in copies.chunks(STEP_CHUNKS).enumerate() {
+        if step > 0 {
+            yield_lock();
+        }
+        let guard = chunks.index.lock();
+        // The copies of later steps stay pending until their rows are written, too. After a kill, they are found again.
+        part.iter().for_each(|copy| guard.note_indexed(&copy.disk, &[AppendedRecord(copy.to)]));
+        moved = moved.and_then(|()| guard.move_rows(part));
+    }
+    copied.and(moved)
+}
+
+fn copy(
+    chunks: &Chunks,
+    records: Records,
+    to: Destination<'_>,
+    copies: &mut Vec<Copied>,
+) -> Result<(), ChunkError> {
+    for (hash, from) in records {
+        chunks.disks.check()?;
+        // Asking the index where it is would read a random page for each chunk. If it was freed meanwhile, its copy is dead space.
+        let whole =
+            chunks.disks.read_record(&hash, &from).ok().flatten().filter(|data| Hash::of(data) == hash);
+        let data = match whole.map_or_else(|| chunks.get_checked(&hash), |data| Ok(Some(data))) {
+            Ok(Some(data)) => data,
+            // The record is damaged, and its chunk has been dropped or freed.
+            Ok(None) | Err(ChunkError::Corrupt(_)) => continue,
+            Err(error) => return Err(error),
         };
-        if last.offset + last.span() >= extent.end {
-            locked(&disk.layout).extents.entry(number).and_modify(|extent| extent.blocked_by = last.span());
-            return Ok(Some(Vacated::Nothing));
-        }
-        let former_handle = Arc::downgrade(&disk.file(number)?);
-        disk.handles.forget(number);
-        Ok(Some(Vacated::Tail(Tail {
-            disk: disk.clone(),
-            extent: number,
-            offset: last.end(),
-            former_handle,
-        })))
-    }
-
-    /// Gives the space of a tail back to the file system.
-    pub(crate) fn cut(&self, tail: &Tail) -> Result<(), ChunkError> {
-        let disk = &*tail.disk;
-        // Neither index nor inventory may name these records after a crash.
-        self.index.flush()?;
-        disk.remove_inventory(tail.extent)?;
-        disk.sync_names()?;
-        let file = disk.files.open(&disk.path(tail.extent), Mode::Write)?;
-        let bytes = file.len()?.saturating_sub(tail.offset);
-        self.disks.pools_of(disk).for_each(|pool| self.pressure(pool).removing(bytes));
-        file.set_len(tail.offset)
-            .and_then(|()| file.sync_data())
-            .map_err(|error| disk.failed_write(error))?;
-        locked(&disk.layout).extents.entry(tail.extent).and_modify(|extent| extent.end = tail.offset);
-        Ok(())
-    }
-
-    /// Returns the extent that yields the most space for the least work, if any is worth it.
-    fn choose(&self, disk: &Disk, urgency: Urgency, budget: u64) -> Option<(u64, Extent)> {
-        // A row that appeared later would look like that of a record with a damaged header.
-        let guard = self.index.lock();
-        let mut layout = guard.lock_layout(disk);
-        let is_sparse = |extent: &Extent| urgency.takes(extent) && extent.blocked_by <= budget;
-        // Closed before anything is copied into it, which would then have to be copied again.
-        if urgency != Urgency::Relaxed && layout.active().as_ref().is_some_and(is_sparse) {
-            layout.close_active();
-        }
-        let is_short = |extent: &Extent| {
-            extent.live * 2 < disk.extent_bytes && extent.live.max(extent.blocked_by) <= budget
+        let (disk, AppendedRecord(to)) = match to {
+            Destination::Same(disk) => {
+                // Only counts the bytes, because this purpose is never refused.
+                let _ = disk.space.try_claim(from.span(), Purpose::Apply)?;
+                (disk.clone(), disk.append(&hash, &data)?)
+            }
+            Destination::OtherDisks => chunks.space.place(&hash, &data, Purpose::Repair)?,
         };
-        let several = layout.sealed().filter(|(_, extent)| extent.live > 0 && is_short(extent)).count() > 1;
-        let wanted = layout.sealed().filter(|(_, extent)| is_sparse(extent) || several && is_short(extent));
-        wanted.min_by_key(|(_, extent)| ((extent.live << 16) / extent.end.max(1), extent.live))
+        copies.push(Copied { hash, from, to, disk });
     }
+    Ok(())
+}
 
-    /// Returns the records that the index points to, in the order of their offsets. They should have `live` bytes.
-    pub(super) fn live_records(&self, number: u64, live: u64) -> Result<Records, ChunkError> {
-        let (mut records, mut all) = (Records::new(), self.records_of(number)?);
-        // In this order, successive rows share a page of the index.
-        all.sort_unstable_by_key(|(hash, _)| *hash);
-        for (hash, at) in all {
-            if self.index.locate(&hash)? == Some(at) {
-                records.push((hash, at));
-            }
-        }
-        if bytes_of(&records) < live {
-            // A scan misses a record with a damaged header, although its chunk may be whole.
-            records = self.index.rows_into(number)?;
-        }
-        records.sort_unstable_by_key(|(_, at)| at.offset);
-        Ok(records)
-    }
+/// Returns all index rows that point into an extent.
+fn rows_into(chunks: &Chunks, number: u64) -> Result<Records, BackendError> {
+    let mut found = Vec::new();
+    chunks.index.for_each_row(b'L', |hash, value| {
+        rows::read_location(value).map(|at| found.extend((at.extent == number).then_some((hash, at))))
+    })?;
+    Ok(found)
+}
 
-    /// Moves chunks. If only some can be copied, these are moved.
-    pub(super) fn move_chunks(&self, records: Records, to: Destination<'_>) -> Result<(), ChunkError> {
-        let mut copies = Vec::new();
-        let copied = self.copy(records, to, &mut copies);
-        // A chunk's old record may be given up only when the new record is durable.
-        let disks: BTreeMap<_, _> = copies.iter().map(|copy| (copy.disk.slot, &copy.disk)).collect();
-        let mut moved = disks.values().try_for_each(|disk| disk.sync());
-        // In this order, successive rows share a page of the index.
-        copies.sort_unstable_by_key(|copy| (copy.disk.slot, copy.hash));
-        for (step, part) in copies.chunks(STEP_CHUNKS).enumerate() {
-            if step > 0 {
-                yield_lock();
-            }
-            let guard = self.index.lock();
-            // The copies of later steps stay pending until their rows are written, too. After a kill, they are found again.
-            part.iter().for_each(|copy| guard.note_indexed(&copy.disk, &[AppendedRecord(copy.to)]));
-            moved = moved.and_then(|()| guard.move_rows(part));
-        }
-        copied.and(moved)
+/// Returns the records of an extent. Reads them from the extent, or from the whole index if the extent's header or a part
+/// of it cannot be read.
+pub(super) fn records_of(chunks: &Chunks, number: u64) -> Result<Records, ChunkError> {
+    match chunks.disks.scan_records(number, EXTENT_HEADER_BYTES, usize::MAX) {
+        Ok(Some((records, _))) => Ok(records),
+        Ok(None) => Ok(rows_into(chunks, number)?),
+        Err(error) if is_damage(&error) => Ok(rows_into(chunks, number)?),
+        Err(error) => Err(error.into()),
     }
+}
 
-    fn copy(
-        &self,
-        records: Records,
-        to: Destination<'_>,
-        copies: &mut Vec<Copied>,
-    ) -> Result<(), ChunkError> {
-        for (hash, from) in records {
-            self.disks.check()?;
-            // Asking the index where it is would read a random page for each chunk. If it was freed meanwhile, its copy is dead space.
-            let whole =
-                self.disks.read_record(&hash, &from).ok().flatten().filter(|data| Hash::of(data) == hash);
-            let data = match whole.map_or_else(|| self.get_checked(&hash), |data| Ok(Some(data))) {
-                Ok(Some(data)) => data,
-                // The record is damaged, and its chunk has been dropped or freed.
-                Ok(None) | Err(ChunkError::Corrupt(_)) => continue,
-                Err(error) => return Err(error),
-            };
-            let (disk, AppendedRecord(to)) = match to {
-                Destination::Same(disk) => {
-                    // Only counts the bytes, because this purpose is never refused.
-                    let _ = disk.space.try_claim(from.span(), Purpose::Apply)?;
-                    (disk.clone(), disk.append(&hash, &data)?)
-                }
-                Destination::OtherDisks => self.place(&hash, &data, Purpose::Repair)?,
-            };
-            copies.push(Copied { hash, from, to, disk });
-        }
-        Ok(())
+/// Whether a disk has extents that it should give up.
+pub(crate) fn is_draining(chunks: &Chunks) -> bool {
+    let mut leaving = chunks.disks.in_use().into_iter().filter(|disk| !disk.takes_large());
+    leaving
+        .any(|disk| locked(&disk.layout).extents.values().any(|extent| extent.large > 0 || !disk.is_folder()))
+}
+
+/// Moves the large chunks of one extent to other disks. Returns false if there is none, or no room.
+fn drain_one(chunks: &Chunks, disk: &Disk) -> Result<bool, ChunkError> {
+    let guard = chunks.index.lock();
+    let mut layout = guard.lock_layout(disk);
+    if layout.active().is_some_and(|active| active.large > 0 || !disk.is_folder()) {
+        layout.close_active();
     }
+    let Some((number, extent)) = layout.sealed().find(|(_, extent)| extent.large > 0) else {
+        return Ok(false);
+    };
+    drop(layout);
+    drop(guard);
+    let moved = live_records(chunks, number, extent.live).and_then(|mut records| {
+        records.retain(|(_, at)| at.is_large());
+        move_chunks(chunks, records, Destination::OtherDisks)
+    });
+    let mut layout = locked(&disk.layout);
+    layout.stuck = match &moved {
+        Ok(()) | Err(ChunkError::Freeing { .. } | ChunkError::DiskLeft) => None,
+        Err(error) if error.is_lack_of_room() => Some("the other disks have no room".to_owned()),
+        Err(error) => Some(error.to_string()),
+    };
+    match moved {
+        Ok(()) => layout.lose_large(number),
+        Err(error) if error.is_lack_of_room() => return Ok(false),
+        Err(error) => return Err(error),
+    }
+    Ok(true)
 }
 
 fn bytes_of(records: &Records) -> u64 {

@@ -16,12 +16,13 @@ use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
 use gossamer_records::v1::DiskReport;
 use gossamer_world::detachable::Detachable;
-use gossamer_world::files::Space;
+use gossamer_world::files::{Mode, Space};
 use gossamer_world::known_bug::{self, KnownBug};
 use gossamer_world::{File, World};
 
 use super::disk::{Disk, Slot};
-use super::record::{self, Location, RECORD_HEADER_BYTES};
+use super::record::{self, DecodedHeader, EXTENT_HEADER_BYTES, ExtentHeader, Location, RECORD_HEADER_BYTES};
+use super::scan::{Records, Scan};
 use super::{ChunkError, Config, locked};
 
 /// A chunk disk whose identity was checked, and which is locked.
@@ -303,5 +304,34 @@ impl DiskSet {
     /// Fails if a write or a sync in the data folder has failed before.
     pub(super) fn check(&self) -> Result<(), ChunkError> {
         self.folder.check()
+    }
+
+    /// Returns at most `count` records from an offset where one begins, and the offset of the next one. `None` if both copies
+    /// of the extent's header are damaged.
+    pub(super) fn scan_records(
+        &self,
+        number: u64,
+        from: u64,
+        count: usize,
+    ) -> io::Result<Option<(Records, u64)>> {
+        let Some((file, header)) = self.open_with_header(number)? else { return Ok(None) };
+        let mut scan = Scan::new(&*file, number, header.nonce, from)?;
+        let mut records = Vec::new();
+        while records.len() < count
+            && let Some(record) = scan.next()?
+        {
+            records.push(record);
+        }
+        Ok(Some((records, scan.at())))
+    }
+
+    /// Opens an extent. `None` if both copies of its header are damaged.
+    pub(super) fn open_with_header(&self, number: u64) -> io::Result<Option<(Arc<dyn File>, ExtentHeader)>> {
+        let disk = self.disk_of(number)?;
+        let file = disk.files.open(&disk.path(number), Mode::Read)?;
+        let mut header = [0; EXTENT_HEADER_BYTES as usize];
+        file.read_exact_at(&mut header, 0)?;
+        let DecodedHeader::Known(header) = ExtentHeader::decode(&header) else { return Ok(None) };
+        Ok(Some((file, header)))
     }
 }

@@ -24,7 +24,7 @@ use gossamer_world::files::Mode;
 use super::disk::{Disk, is_damage};
 use super::disk_set::DiskSet;
 use super::record::{EXTENT_HEADER_BYTES, ExtentHeader, Location};
-use super::walk::{Records, open_with_header, scan_records};
+use super::scan::Records;
 use super::{ChunkError, locked};
 
 const MAGIC: &[u8; 8] = b"GOSSINV1";
@@ -57,8 +57,8 @@ fn take_inventory_of(disks: &DiskSet, disk: &Disk) -> Result<bool, ChunkError> {
 }
 
 fn scan_for_inventory(disks: &DiskSet, number: u64) -> io::Result<Option<Vec<u8>>> {
-    let Some((file, header)) = open_with_header(disks, number)? else { return Ok(None) };
-    let (scanned, length) = (scan_records(disks, number, EXTENT_HEADER_BYTES, usize::MAX)?, file.len()?);
+    let Some((file, header)) = disks.open_with_header(number)? else { return Ok(None) };
+    let (scanned, length) = (disks.scan_records(number, EXTENT_HEADER_BYTES, usize::MAX)?, file.len()?);
     Ok(scanned.map(|(records, _)| encode(&header, length, &records)))
 }
 

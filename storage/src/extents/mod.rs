@@ -1,23 +1,17 @@
 //! Chunks on disk: append-only extents, and index rows that locate the chunks and record which are needed.
 //!
 //! # Layout
-//! - [`record`]: the format of an extent; [`scan`]: finds records without an index; [`survey`], [`recover`]: open the extents
-//! - [`disk`]: one directory of extents; [`attach`]: chunk disks come and go; [`pool`]: which takes a chunk; [`drain`]: empties one
-//! - [`append`]: writes records; [`small`]: stores many small chunks with one write; [`sync`]: makes them durable; [`handles`]: open files
-//! - [`space`]: whether a write fits; [`reserve`]: how much has to stay free
-//! - [`index`]: put, get, pin, forget; [`rows`]: keys and values; [`lock`]: serializes changes of rows
-//! - [`references`]: which records name which chunks; [`lists`]: references from hash lists; [`reset`]: removes all references
-//! - [`deferred`]: tags the chunks of a large catalogue later, many at a time
-//! - [`refused`]: log entries whose bytes did not fit on the disk
-//! - [`share`]: which bulk chunks this node has to store, and which it may drop
-//! - [`probe`]: whether the disk takes a file now
-//! - [`arriving`]: chunks that other nodes forward without being asked
-//! - [`walk`]: all chunks in disk order, for scrub; [`health`]: counts damaged and missing chunks and their repair
-//! - [`free`]: frees chunks after a Collect; [`compact`]: moves chunks out of extents with dead space
-//! - [`pressure`]: how urgent both are; [`unreferenced`]: counts what waits for a Collect; [`shortfall`]: what undo has to release
-//! - [`hold`]: keeps chunks from being freed while a backup reads them
-//! - [`inventory`]: lists the records of each sealed extent, so that a start need not scan it
-//! - [`search`]: looks for chunks in extents that are not open
+//! [`Space`] uses [`Index`], which uses [`DiskSet`]. [`Chunks`] and the jobs use all three, and no part calls upwards.
+//! - [`record`]: the format of an extent; [`scan`]: finds records without an index; [`search`]: in extents that are not open
+//! - [`rows`]: keys and values; [`lock`]: serializes changes of rows; [`refused`]: log entries whose bytes did not fit on the disk
+//! - [`disk`]: one directory of extents; [`append`], [`small`]: write records; [`sync`]: makes them durable; [`handles`]: open files;
+//!   [`account`]: its free space; [`reserve`]: how much has to stay free
+//! - [`disk_set`]: chunk disks come and go; [`probe`]: whether the data folder takes a file now
+//! - [`inventory`]: lists the records of each sealed extent, so that a start need not scan it; [`survey`]: examines a disk at its opening
+//! - [`index`]: where the chunks are, and which are needed
+//! - [`space`]: which disk takes a write, or why none does
+//! - [`access`]: put, get, pin; [`arriving`]: waits for chunks that other nodes forward without being asked
+//! - jobs: [`mod@expand`] hash lists; [`free`] chunks after a Collect; [`compact`] extents and drain disks; [`walk`] for scrub
 //!
 //! # Invariants
 //! - The index can be lost at any time, because extents describe themselves. A row that points to a chunk is written after the chunk.
@@ -37,12 +31,11 @@ mod access;
 mod account;
 mod append;
 mod arriving;
-mod compact;
+pub(crate) mod compact;
 mod disk;
 mod disk_set;
-mod drain;
 mod expand;
-mod free;
+pub(crate) mod free;
 mod handles;
 mod index;
 mod inventory;
@@ -73,7 +66,6 @@ use gossamer_world::{File, World};
 
 use crate::kv::backend::{Backend, BackendError};
 pub use account::Remedy;
-pub(crate) use compact::Vacated;
 pub(crate) use disk::Slot;
 pub use disk::is_damage;
 pub(crate) use disk_set::ChunkDisk;
@@ -83,9 +75,9 @@ pub use index::{BackupHold, BulkRefusal, BulkSpace, Healing, Index, IndexGuard, 
 pub(crate) use index::{PendingDrop, attach, forget_disks};
 pub use inventory::take_inventory;
 pub use search::absent_from;
-pub use space::pressure::Outlook;
-pub(crate) use space::pressure::Urgency;
-pub use space::shortfall::Shortfall;
+pub(crate) use space::Urgency;
+pub use space::{Outlook, Shortfall, Space, UndoAccount};
+pub(crate) use walk::Listing;
 
 /// Why a chunk could not be stored, read or made durable.
 #[derive(Debug, thiserror::Error)]
@@ -208,19 +200,20 @@ pub struct Payload {
     pub length: u32,
 }
 
-/// The chunks of a node. Shared. All methods block except the `async` ones.
+/// The chunks of a node: stores and reads them with the help of its parts. Shared. All methods block except the `async` ones.
 pub struct Chunks {
     /// The directories of extents.
     pub disks: Arc<DiskSet>,
     /// Where the chunks are, and which are needed.
     pub index: Arc<Index>,
-    /// The disk that took the last large chunk.
-    filling: Mutex<Slot>,
-    /// One for each pool.
-    pressure: [Mutex<space::pressure::Pressure>; 2],
-    undo: Mutex<space::shortfall::UndoAccount>,
-    refused: refused::RefusedEntries,
-    arriving: arriving::ArrivalTracker,
+    /// Whether a write fits.
+    pub space: Space,
+    /// What undo could free.
+    pub undo: Arc<UndoAccount>,
+    /// The log entries whose files did not fit.
+    pub refused: refused::RefusedEntries,
+    /// The chunks that other nodes are forwarding.
+    pub arriving: arriving::ArrivalTracker,
 }
 
 impl Chunks {
@@ -248,14 +241,15 @@ impl Chunks {
         let disks = Arc::new(DiskSet::new(world, dir, config));
         let index = Arc::new(Index::new(disks.clone(), backend));
         index::recover(&index, chunk_disks, after_crash)?;
+        let undo = Arc::<UndoAccount>::default();
+        let space = Space::new(disks.clone(), index.clone(), undo.clone());
         Ok(Arc::new(Chunks {
             disks,
             index,
-            filling: Mutex::default(),
-            pressure: Default::default(),
-            undo: Mutex::default(),
-            refused: refused::RefusedEntries::default(),
-            arriving: arriving::ArrivalTracker::default(),
+            space,
+            undo,
+            refused: Default::default(),
+            arriving: Default::default(),
         }))
     }
 

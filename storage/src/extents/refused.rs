@@ -4,29 +4,29 @@
 use std::ops::RangeInclusive;
 use std::sync::Mutex;
 
-use super::{Chunks, locked};
+use super::locked;
 
 /// The first and the last index of the entries whose files did not fit.
 #[derive(Default)]
-pub(super) struct RefusedEntries(Mutex<Option<(u64, u64)>>);
+pub struct RefusedEntries(Mutex<Option<(u64, u64)>>);
 
-impl Chunks {
+impl RefusedEntries {
     /// Notes that there was no room for the files in the entry at `index`. Called before that entry is applied.
     pub(crate) fn refuse(&self, index: u64) {
-        let mut refused = locked(&self.refused.0);
+        let mut refused = locked(&self.0);
         let (first, last) = refused.unwrap_or((index, index));
         *refused = Some((first.min(index), last.max(index)));
     }
 
     /// Returns the range of the log that contains all entries whose files did not fit, and possibly other entries. This range must not be
     /// purged.
-    pub fn refused(&self) -> Option<RangeInclusive<u64>> {
-        locked(&self.refused.0).map(|(first, last)| first..=last)
+    pub fn range(&self) -> Option<RangeInclusive<u64>> {
+        locked(&self.0).map(|(first, last)| first..=last)
     }
 
     /// Notes that the files in entries up to `index` are durable on this node, no longer needed or unavailable.
     pub(crate) fn accept(&self, index: u64) {
-        let mut refused = locked(&self.refused.0);
+        let mut refused = locked(&self.0);
         *refused =
             refused.filter(|(_, last)| *last > index).map(|(first, last)| (first.max(index + 1), last));
     }

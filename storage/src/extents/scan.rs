@@ -13,6 +13,9 @@ const WINDOW_BYTES: usize = 64 << 10;
 /// Number of bytes that a disk reads at once. If one of them cannot be read, none can.
 pub(super) const BLOCK_BYTES: u64 = 4096;
 
+/// Chunks with their locations.
+pub(super) type Records = Vec<(Hash, Location)>;
+
 /// Reads one extent from start to end.
 ///
 /// Where there is no valid header, it searches for the next one at every multiple of 8. So a damaged header costs one chunk, and a hole

@@ -80,24 +80,24 @@ async fn stored_once_there_is_room() {
     let (node, going) = (Node::new(), CancellationToken::new());
     let refill = node.open().await;
     node.write(&refill, 2).await;
-    assert_eq!((held(&refill), refill.chunks.refused()), (vec![0, 1], Some(2..=4)));
+    assert_eq!((held(&refill), refill.chunks.refused.range()), (vec![0, 1], Some(2..=4)));
     assert!(refill.pass(&going).await.is_err());
-    assert_eq!(refill.chunks.refused(), Some(2..=4));
+    assert_eq!(refill.chunks.refused.range(), Some(2..=4));
 
     node.fill_disk(false);
     // Repair has fetched this chunk from another node.
     refill.chunks.put(hash(2), &content(2).into(), Purpose::Repair).unwrap();
     node.fill_disk(true);
     assert!(refill.pass(&going).await.is_err());
-    assert_eq!(refill.chunks.refused(), Some(3..=4));
+    assert_eq!(refill.chunks.refused.range(), Some(3..=4));
 
     node.fill_disk(false);
     let stopped = CancellationToken::new();
     stopped.cancel();
     refill.pass(&stopped).await.unwrap();
-    assert_eq!((held(&refill), refill.chunks.refused()), (vec![0, 1, 2], Some(3..=4)));
+    assert_eq!((held(&refill), refill.chunks.refused.range()), (vec![0, 1, 2], Some(3..=4)));
     refill.pass(&going).await.unwrap();
-    assert_eq!((held(&refill), refill.chunks.refused()), (vec![0, 1, 2, 3, 4], None));
+    assert_eq!((held(&refill), refill.chunks.refused.range()), (vec![0, 1, 2, 3, 4], None));
 }
 
 /// After a restart, the whole log is searched for what is missing, except for entries that are not yet applied. Content that no file has
@@ -108,17 +108,17 @@ async fn searched_after_a_restart() {
     let node = Node::new();
     let refill = node.open().await;
     refill.begin();
-    assert_eq!(refill.chunks.refused(), None);
+    assert_eq!(refill.chunks.refused.range(), None);
     node.write(&refill, 0).await;
     node.fill_disk(false);
     refill.log.close().await.unwrap();
     assert!(refill.pass(&CancellationToken::new()).await.is_err());
-    assert_eq!(refill.chunks.refused(), Some(0..=4));
+    assert_eq!(refill.chunks.refused.range(), Some(0..=4));
 
     let refill = node.open().await;
-    assert_eq!(refill.chunks.refused(), None);
+    assert_eq!(refill.chunks.refused.range(), None);
     refill.begin();
-    assert_eq!(refill.chunks.refused(), Some(0..=5));
+    assert_eq!(refill.chunks.refused.range(), Some(0..=5));
     let segment = node.dir.path().join("0000000000000001.log");
     let (intact, lost) = (fs::read(&segment).unwrap(), content(3));
     let mut bytes = intact.clone();
@@ -126,7 +126,7 @@ async fn searched_after_a_restart() {
     bytes[at] ^= 1;
     fs::write(&segment, bytes).unwrap();
     refill.pass(&CancellationToken::new()).await.unwrap();
-    assert_eq!((held(&refill), refill.chunks.refused()), (vec![1, 2, 4], Some(5..=5)));
+    assert_eq!((held(&refill), refill.chunks.refused.range()), (vec![1, 2, 4], Some(5..=5)));
     assert_eq!(refill.chunks.index.missing(None, 9).unwrap(), [hash(3)]);
 
     refill.chunks.put(hash(3), &content(3).into(), Purpose::Repair).unwrap();
@@ -137,5 +137,5 @@ async fn searched_after_a_restart() {
     fs::write(&segment, intact).unwrap();
     let refill = node.open().await;
     refill.begin();
-    assert_eq!(refill.chunks.refused(), None);
+    assert_eq!(refill.chunks.refused.range(), None);
 }

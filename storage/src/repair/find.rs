@@ -39,7 +39,7 @@ impl Repair {
             arrived += self.settle(page.held).await?;
             if !page.absent.is_empty() {
                 // Below the reserve, the fetched chunks could not be stored.
-                self.blocking(|chunks| chunks.has_room(0)).await?;
+                self.blocking(|chunks| chunks.space.has_room(0)).await?;
             }
             // If the backlog is long, small chunks are fetched without waiting: hardly any are being forwarded, and receiving one
             // twice costs little.

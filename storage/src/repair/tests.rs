@@ -157,7 +157,7 @@ async fn what_is_on_its_way() {
     let hashes: Vec<Hash> = (0..MISSING_CHUNKS).map(|number| Hash::of(&number.to_be_bytes())).collect();
     let (owner, size) = (Owner { version: 1, ordinal: 0 }, MISSING_CHUNKS * CHUNK_BYTES as u64);
     fixture.transact(&chunks, |index, txn| index.reference(txn, owner, &hashes, 0, size).unwrap());
-    chunks.arriving().note();
+    chunks.arriving.note();
     let (source, shutdown) = (Arc::new(EmptySource::default()), CancellationToken::new());
     let task = tokio::spawn(run(fixture.world.clone(), chunks, source.clone(), shutdown.clone()));
     tokio::time::sleep(FORWARD_QUIET / 2).await;

@@ -9,7 +9,7 @@ use super::Scrub;
 use super::mark::Mark;
 use super::pace::Pace;
 use super::repair;
-use crate::extents::ChunkError;
+use crate::extents::{ChunkError, Listing};
 use crate::kv::backend::BackendError;
 use crate::log::OpenError;
 use crate::snapshot::SnapshotError;
@@ -201,11 +201,11 @@ async fn extents(scrub: &Scrub, mark: &mut Mark, pace: &mut Pace) -> Result<(), 
 
 /// Returns the chunks of an extent, with their offsets and lengths in bytes.
 async fn list(scrub: &Scrub, extent: u64, pace: &mut Pace) -> Result<Vec<(Hash, u64, u32)>, Interruption> {
-    let mut listing = scrub.chunks.listing(extent);
+    let mut listing = Listing::begin(&scrub.chunks.disks, extent);
     loop {
         let (listed, read) = scrub
             .blocking(move |scrub| {
-                let read = scrub.chunks.list(&mut listing);
+                let read = listing.advance(&scrub.chunks);
                 (listing, read)
             })
             .await;

@@ -63,7 +63,7 @@ async fn chunks_on_their_way() {
     stores.0.apply(vec![entry(2, vec![mark()])]).unwrap();
     let contents = [chunk(1, 100), chunk(2, 50)];
     fixture.reference(&stores.1, 1, &contents.each_ref().map(|(hash, _)| *hash), 0);
-    stores.1.arriving().note();
+    stores.1.arriving.note();
     let arrive = async {
         sleep(Duration::from_millis(50)).await;
         for (hash, data) in &contents {

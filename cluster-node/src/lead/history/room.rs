@@ -41,7 +41,7 @@ pub(super) async fn run(lead: &Lead) {
         let retains = undo.into_iter().chain(snapshots).any(|usage| usage.bytes > 0);
         // A write that waits for room is tried again and again, and so shows in this counter.
         let before = std::mem::replace(&mut led, lead.reporter.leader_tasks());
-        let is_idle = before == led && lead.node.chunks.shortfall().lacking_bytes == 0;
+        let is_idle = before == led && lead.node.chunks.undo.shortfall().lacking_bytes == 0;
         if !retains || (is_idle && checked.elapsed() < IDLE_CHECK_INTERVAL) {
             continue;
         }
@@ -61,7 +61,7 @@ fn applied_index(lead: &Lead) -> u64 {
 
 /// Returns the bytes that have to be released so that this node and a majority can store. `None` if that would not help.
 async fn lacking(lead: &Lead, released_index: u64) -> Option<u64> {
-    let own = lead.node.chunks.shortfall();
+    let own = lead.node.chunks.undo.shortfall();
     if own.lacking_bytes > 0 && lead.node.succession.find_room(own.wanted_bytes).await {
         return None;
     }
@@ -70,7 +70,7 @@ async fn lacking(lead: &Lead, released_index: u64) -> Option<u64> {
         return Some(
             Box::pin(lead.node.spread.lacking_bytes())
                 .await
-                .max(own.lacking_bytes.min(lead.node.chunks.shortfall().lacking_bytes)),
+                .max(own.lacking_bytes.min(lead.node.chunks.undo.shortfall().lacking_bytes)),
         );
     }
     let view = lead.node.view.borrow().clone();
@@ -78,7 +78,7 @@ async fn lacking(lead: &Lead, released_index: u64) -> Option<u64> {
     for report in reports.iter_mut().filter(|report| report.applied_index < released_index) {
         report.lacking_bytes = 0;
     }
-    let lacking_bytes = lead.node.chunks.shortfall().lacking_bytes.min(own.lacking_bytes);
+    let lacking_bytes = lead.node.chunks.undo.shortfall().lacking_bytes.min(own.lacking_bytes);
     reports.push(NodeReport { lacking_bytes, ..lead.reporter.latest().borrow().clone() });
     Some(lacking_on_majority(&view.configs, &reports)?.max(lacking_bytes))
 }

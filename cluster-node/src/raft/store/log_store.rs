@@ -62,7 +62,7 @@ impl LogStore {
     pub(in crate::raft) async fn cut(&self) -> io::Result<()> {
         let Some(wanted) = *self.wanted() else { return Ok(()) };
         let held = self.log.indexes();
-        let refused = self.chunks.refused().map_or(u64::MAX, |refused| *refused.start());
+        let refused = self.chunks.refused.range().map_or(u64::MAX, |refused| *refused.start());
         let unsettled = self.catalogue.unsettled().map_err(io::Error::other)?;
         let kept = refused.min(unsettled.unwrap_or(u64::MAX));
         if kept > wanted.index || wanted.index >= held.end {

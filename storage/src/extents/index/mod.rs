@@ -43,7 +43,6 @@ use self::unreferenced::Unreferenced;
 use super::disk_set::DiskSet;
 use super::lock::{HeldLock, IndexLock};
 use super::record::Location;
-use super::walk::Records;
 use super::{ChunkError, locked, rows};
 use crate::kv::backend::{Backend, BackendError};
 
@@ -231,14 +230,5 @@ impl Index {
     /// Returns the bytes of all chunks that have lost their last reference since the start. Does not block.
     pub fn released_bytes(&self) -> u64 {
         self.unreferenced().ever_released()
-    }
-
-    /// Returns all index rows that point into an extent.
-    pub(super) fn rows_into(&self, number: u64) -> Result<Records, BackendError> {
-        let mut found = Vec::new();
-        self.for_each_row(b'L', |hash, value| {
-            rows::read_location(value).map(|at| found.extend((at.extent == number).then_some((hash, at))))
-        })?;
-        Ok(found)
     }
 }

@@ -1,52 +1,78 @@
-//! Chooses the disk for a chunk, and adds up the space of several disks.
+//! Decides whether a write fits and which disk takes it, and what a refusal says.
 //!
 //! Small chunks go to the data folder, so that apply never waits for a chunk disk. Large ones fill one extent at a time, on the disk with
 //! the most room.
+//!
+//! # Layout
+//! - `pressure`: how urgently space is needed, and how much is coming back; `shortfall`: what undo has to release
 
-pub(super) mod pressure;
-pub(super) mod shortfall;
+mod pressure;
+mod shortfall;
 
 use std::cmp::Reverse;
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::INLINE_BYTES;
-use gossamer_world::files::Space;
+use gossamer_world::files;
 
+pub use self::pressure::Outlook;
+use self::pressure::Pressure;
+pub(crate) use self::pressure::Urgency;
+pub use self::shortfall::{Shortfall, UndoAccount};
 use super::account::TooFull;
 use super::append::AppendedRecord;
-use super::disk::Disk;
-use super::disk_set::{MIN_ROOM_BYTES, Pool};
+use super::disk::{Disk, Slot};
+use super::disk_set::{DiskSet, MIN_ROOM_BYTES, Pool};
+use super::index::Index;
 use super::record::Location;
 use super::reserve::Reserve;
-use super::{ChunkError, Chunks, Purpose, locked};
+use super::{ChunkError, Purpose, locked};
 
-impl Chunks {
-    /// Asks for the space that limits uploads, and renews [`Chunks::min_free`]. It is that of all disks for large chunks together,
+/// The space of all disks. It reads the index, and changes no row.
+pub struct Space {
+    disks: Arc<DiskSet>,
+    index: Arc<Index>,
+    undo: Arc<UndoAccount>,
+    /// The disk that took the last large chunk.
+    filling: Mutex<Slot>,
+    /// One for each pool.
+    pressure: [Mutex<Pressure>; 2],
+}
+
+impl Space {
+    pub(super) fn new(disks: Arc<DiskSet>, index: Arc<Index>, undo: Arc<UndoAccount>) -> Self {
+        Space { disks, index, undo, filling: Mutex::default(), pressure: Default::default() }
+    }
+
+    /// Asks for the space that limits uploads, and renews [`Space::min_free`]. It is that of all disks for large chunks together,
     /// unless the data folder is full.
-    pub fn space(&self) -> io::Result<Space> {
+    pub fn measure(&self) -> io::Result<files::Space> {
         Ok(self.limiting_space()?.1)
     }
 
-    /// Asks for the space of the data folder, and renews [`Chunks::min_free`].
-    pub(crate) fn folder_space(&self) -> io::Result<Space> {
+    /// Asks for the space of the data folder, and renews [`Space::min_free`].
+    pub(crate) fn folder_space(&self) -> io::Result<files::Space> {
         self.disks.folder().space.measure()
     }
 
-    pub(in crate::extents) fn limiting_space(&self) -> io::Result<(Pool, Space)> {
+    pub(super) fn limiting_space(&self) -> io::Result<(Pool, files::Space)> {
         let folder = self.folder_space()?;
         if self.disks.large_pool() == Pool::Folder
             || folder.free.saturating_sub(self.min_free()) < MIN_ROOM_BYTES
         {
             return Ok((Pool::Folder, folder));
         }
-        Ok((Pool::Large, Space { lacks_inodes: folder.lacks_inodes, ..self.disks.space_of(Pool::Large)? }))
+        Ok((
+            Pool::Large,
+            files::Space { lacks_inodes: folder.lacks_inodes, ..self.disks.space_of(Pool::Large)? },
+        ))
     }
 
     /// Writes a record to a disk that takes it. The caller then writes its index row and calls [`Disk::indexed`].
-    pub(in crate::extents) fn place(
+    pub(super) fn place(
         &self,
         hash: &Hash,
         data: &Bytes,
@@ -98,7 +124,7 @@ impl Chunks {
         self.claim(bytes, Purpose::Upload)
     }
 
-    /// Claims the room for an upload without blocking. False if [`Chunks::has_room`] has to decide.
+    /// Claims the room for an upload without blocking. False if [`Space::has_room`] has to decide.
     pub fn has_room_now(&self, bytes: u64) -> bool {
         self.disks.folder().space.claim_now(bytes)
     }
@@ -127,7 +153,7 @@ impl Chunks {
     }
 
     /// Reserves `bytes` in the data folder. Fails if that would touch the reserve and the purpose may not use it.
-    pub(in crate::extents) fn claim(&self, bytes: u64, purpose: Purpose) -> Result<(), ChunkError> {
+    pub(super) fn claim(&self, bytes: u64, purpose: Purpose) -> Result<(), ChunkError> {
         self.disks
             .folder()
             .space

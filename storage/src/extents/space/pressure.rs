@@ -13,10 +13,11 @@ use std::time::Duration;
 use gossamer_records::limits::RESERVE_BYTES;
 use tokio::time::Instant;
 
+use super::Space;
 use crate::extents::append::Extent;
 use crate::extents::disk::Disk;
 use crate::extents::disk_set::Pool;
-use crate::extents::{ChunkError, Chunks, Remedy, locked};
+use crate::extents::{ChunkError, Remedy, locked};
 use crate::trim_log::LogSurplus;
 
 /// How long a shortage is remembered: time for a person to choose files and delete them.
@@ -74,7 +75,7 @@ pub(in crate::extents) struct Pressure {
     /// When an extent was last removed or cut, and by how many bytes.
     removed: Option<(Instant, u64)>,
     /// Bytes of the copies that compaction is making. The disk gets them back when the originals are removed.
-    pub(in crate::extents) copied_bytes: u64,
+    pub(super) copied_bytes: u64,
     log: Weak<LogSurplus>,
     outlook: Outlook,
 }
@@ -90,14 +91,19 @@ struct Reclaimable {
 }
 
 /// The space that returns without anybody's help, and what takes the rest.
-pub(in crate::extents) struct Coming {
-    pub(in crate::extents) bytes: u64,
-    pub(in crate::extents) uploading: u64,
+pub(super) struct Coming {
+    pub(super) bytes: u64,
+    pub(super) uploading: u64,
     /// Of files, old records and uploads.
-    pub(in crate::extents) stored: u64,
+    pub(super) stored: u64,
 }
 
 impl Pressure {
+    /// Notes that compaction is copying these bytes.
+    pub(in crate::extents) fn copying(&mut self, bytes: u64) {
+        self.copied_bytes = bytes;
+    }
+
     /// Notes that an extent is about to lose these bytes.
     pub(in crate::extents) fn removing(&mut self, bytes: u64) {
         self.removed = Some((Instant::now(), bytes));
@@ -109,7 +115,7 @@ impl Pressure {
     }
 }
 
-impl Chunks {
+impl Space {
     /// Returns the space that is to return. Does not block.
     pub fn outlook(&self) -> Outlook {
         let folder = self.pressure(Pool::Folder).outlook;
@@ -131,16 +137,19 @@ impl Chunks {
     }
 
     /// Returns the error for a write of `bytes` that does not fit, and starts to make room for it.
-    pub(in crate::extents) fn refusal(&self, pool: Pool, free: u64, bytes: u64) -> ChunkError {
+    pub(super) fn refusal(&self, pool: Pool, free: u64, bytes: u64) -> ChunkError {
         self.index.suspend_deferring();
         // Bytes move from old records through hash lists to garbage, and are read in that order.
-        let retained = self.retained();
+        let retained = self.undo.retained();
         let is_dereferencing = self.index.is_dereferencing().unwrap_or(false);
         let (Coming { bytes: coming, uploading, stored }, reserve) =
             (self.coming(pool, free), self.min_free());
         let referenced = stored.saturating_sub(uploading);
-        let releasable =
-            if is_dereferencing { referenced } else { referenced.min(self.releasable_at_most(&retained)) };
+        let releasable = if is_dereferencing {
+            referenced
+        } else {
+            referenced.min(self.undo.releasable_at_most(&retained))
+        };
         let mut pressure = self.pressure(pool);
         (pressure.short_at, pressure.refused_bytes) = (Some(Instant::now()), bytes);
         drop(pressure);
@@ -148,7 +157,7 @@ impl Chunks {
         if lacking <= coming {
             ChunkError::Freeing { bytes: coming }
         } else if lacking <= coming + releasable {
-            self.wait_for_undo(pool, bytes);
+            self.undo.wait_for_undo(pool, bytes);
             ChunkError::Freeing { bytes: lacking }
         } else if lacking <= coming + releasable + uploading {
             ChunkError::FilledByUploads { free, reserve, uploading }
@@ -165,7 +174,7 @@ impl Chunks {
     }
 
     /// Returns the space that is on its way back to a disk with `free` bytes.
-    pub(in crate::extents) fn coming(&self, pool: Pool, free: u64) -> Coming {
+    pub(super) fn coming(&self, pool: Pool, free: u64) -> Coming {
         let Reclaimable { dead, garbage, uploading, live } = self.reclaimable(pool);
         let stored = live.saturating_sub(garbage);
         let log = self.pressure(pool).log.upgrade();

@@ -5,16 +5,17 @@
 //! - Undo does not give way while a chunk disk is out, because that disk's room may return.
 //! - Otherwise a write is refused for good only if a recent measurement, or the sizes of all old records, show that undo cannot make room.
 
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use gossamer_records::v1;
-use gossamer_world::files::Space;
+use gossamer_world::files;
 use tokio::time::Instant;
 
+use super::Space;
 use crate::catalogue::Catalogue;
 use crate::extents::disk_set::{MIN_ROOM_BYTES, Pool};
-use crate::extents::{ChunkError, Chunks, locked};
+use crate::extents::{ChunkError, locked};
 
 /// How long a refused write counts as waiting. Clients ask again much sooner.
 const REFUSAL_MEMORY: Duration = Duration::from_secs(5);
@@ -32,7 +33,7 @@ pub struct Shortfall {
 
 /// What is remembered between two judgements. Its lock is never held during a call to the disk.
 #[derive(Default)]
-pub(in crate::extents) struct UndoAccount {
+struct Judgements {
     catalogue: Weak<Catalogue>,
     measured: Option<Measurement>,
     /// When the largest write that waits for undo was refused, its size, and where it has to go.
@@ -56,7 +57,7 @@ fn upper_bound(retained: &v1::Retained) -> u64 {
     retained.undo.unwrap_or_default().bytes.saturating_add(retained.snapshots.unwrap_or_default().bytes)
 }
 
-impl UndoAccount {
+impl Judgements {
     fn waiting(&self) -> Option<(u64, Pool)> {
         self.waiting.filter(|(at, _)| at.elapsed() < REFUSAL_MEMORY).map(|(_, write)| write)
     }
@@ -66,15 +67,19 @@ impl UndoAccount {
     }
 }
 
-impl Chunks {
+/// What undo could free, and what this node needs from it.
+#[derive(Default)]
+pub struct UndoAccount(Mutex<Judgements>);
+
+impl UndoAccount {
     /// Lets refusals count on the old records of this catalogue.
     pub(crate) fn count_on_undo(&self, catalogue: &Arc<Catalogue>) {
-        locked(&self.undo).catalogue = Arc::downgrade(catalogue);
+        locked(&self.0).catalogue = Arc::downgrade(catalogue);
     }
 
     /// Returns what this node needed a moment ago, unless records were released since. Does not block.
     pub fn shortfall(&self) -> Shortfall {
-        let (retained, undo) = (self.retained(), locked(&self.undo));
+        let (retained, undo) = (self.retained(), locked(&self.0));
         if upper_bound(&retained) < upper_bound(&undo.judged_with) {
             return Shortfall::default();
         }
@@ -84,28 +89,28 @@ impl Chunks {
     /// Returns the bytes that undo could free when that was last measured. Does not block.
     pub fn releasable_bytes(&self) -> u64 {
         let most = upper_bound(&self.retained());
-        let undo = locked(&self.undo);
+        let undo = locked(&self.0);
         undo.measured.filter(|_| undo.unused_disks == 0).map_or(0, |measured| measured.bytes.min(most))
     }
 
     /// Returns whether a listed chunk disk may have chunks that the index lacks.
     pub(crate) fn has_unused_disk(&self) -> bool {
-        locked(&self.undo).unused_disks > 0
+        locked(&self.0).unused_disks > 0
     }
 
     /// Notes how many listed chunk disks are out, or not open yet.
     pub(crate) fn note_unused_disks(&self, count: usize) {
-        locked(&self.undo).unused_disks = count;
+        locked(&self.0).unused_disks = count;
     }
 
-    pub(in crate::extents) fn retained(&self) -> v1::Retained {
-        let catalogue = locked(&self.undo).catalogue.upgrade();
+    pub(super) fn retained(&self) -> v1::Retained {
+        let catalogue = locked(&self.0).catalogue.upgrade();
         catalogue.map(|catalogue| catalogue.retained()).unwrap_or_default()
     }
 
     /// Returns the most that undo may be able to free.
     pub(crate) fn releasable_at_most(&self, retained: &v1::Retained) -> u64 {
-        let undo = locked(&self.undo);
+        let undo = locked(&self.0);
         if undo.unused_disks > 0 {
             return 0;
         }
@@ -113,8 +118,8 @@ impl Chunks {
     }
 
     /// Notes that a write of this size was told to wait for undo.
-    pub(in crate::extents) fn wait_for_undo(&self, pool: Pool, bytes: u64) {
-        let mut undo = locked(&self.undo);
+    pub(super) fn wait_for_undo(&self, pool: Pool, bytes: u64) {
+        let mut undo = locked(&self.0);
         if undo.waiting().is_none_or(|(waiting, _)| waiting <= bytes) {
             undo.waiting = Some((Instant::now(), (bytes, pool)));
         }
@@ -122,23 +127,25 @@ impl Chunks {
 
     /// Whether a write waits for undo, and it is not known whether that can help.
     pub(crate) fn awaits_measurement(&self, retained: &v1::Retained) -> bool {
-        let undo = locked(&self.undo);
+        let undo = locked(&self.0);
         undo.waiting().is_some() && undo.recently_measured(retained).is_none()
     }
 
     /// Notes that undo could free `bytes` while the counters were these.
     pub(crate) fn note_releasable(&self, of: v1::Retained, bytes: u64) {
-        locked(&self.undo).measured = Some(Measurement { at: Instant::now(), of, bytes });
+        locked(&self.0).measured = Some(Measurement { at: Instant::now(), of, bytes });
     }
+}
 
-    /// Renews [`Chunks::shortfall`].
+impl Space {
+    /// Renews [`UndoAccount::shortfall`].
     pub(crate) fn judge_shortfall(&self) -> Result<(), ChunkError> {
-        let (retained, mut shortfall) = (self.retained(), Shortfall::default());
+        let (retained, mut shortfall) = (self.undo.retained(), Shortfall::default());
         if upper_bound(&retained) == 0 {
-            locked(&self.undo).waiting = None;
+            locked(&self.undo.0).waiting = None;
         } else if self.index.knows_references() && !self.index.is_dereferencing()? {
-            let waiting = locked(&self.undo).waiting();
-            let (pool, Space { free, .. }) = match waiting {
+            let waiting = locked(&self.undo.0).waiting();
+            let (pool, files::Space { free, .. }) = match waiting {
                 Some((_, pool)) => (pool, self.disks.space_of(pool)?),
                 None => self.limiting_space()?,
             };
@@ -149,14 +156,14 @@ impl Chunks {
             // With less room, the node counts as unable to store even if no write waits.
             let wanted_bytes = waiting.map_or(MIN_ROOM_BYTES, |(bytes, _)| bytes);
             let lacking_bytes = self.min_free().saturating_add(wanted_bytes).saturating_sub(expected);
-            if (1..=self.releasable_bytes().min(coming.stored)).contains(&lacking_bytes) {
+            if (1..=self.undo.releasable_bytes().min(coming.stored)).contains(&lacking_bytes) {
                 shortfall = Shortfall { wanted_bytes, lacking_bytes };
-            } else if lacking_bytes == 0 || !self.awaits_measurement(&retained) {
+            } else if lacking_bytes == 0 || !self.undo.awaits_measurement(&retained) {
                 // Once the write has begun, it must not ask for its size a second time.
-                locked(&self.undo).waiting = None;
+                locked(&self.undo.0).waiting = None;
             }
         }
-        let mut undo = locked(&self.undo);
+        let mut undo = locked(&self.undo.0);
         (undo.judged, undo.judged_with) = ([undo.judged[1], shortfall], retained);
         Ok(())
     }

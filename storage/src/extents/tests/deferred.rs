@@ -39,7 +39,7 @@ async fn not_while_room_is_lacking() {
     let hashes = [1, 2, 3].map(|seed| put(&chunks, seed, 2000));
     fixture.reference(&chunks, 1, &hashes, 0);
     fixture.dereference(&chunks, 1, &hashes[..1], 0);
-    let refusal = chunks.would_fit((1 << 20) - 10_000 + 1000);
+    let refusal = chunks.space.would_fit((1 << 20) - 10_000 + 1000);
     assert!(matches!(refusal, Err(crate::extents::ChunkError::Freeing { .. })), "{refusal:?}");
     fixture.dereference(&chunks, 1, &hashes[1..2], 0);
     tokio::time::advance(Duration::from_secs(60)).await;

@@ -134,7 +134,7 @@ fn random_work_loses_nothing_and_frees_the_rest() {
                 // From now on, every dead byte is needed.
                 fixture.faults.free.store(1 << 20, Ordering::Relaxed);
             }
-            let _ = chunks.would_fit((1 << 20) - 10_000 + 1);
+            let _ = chunks.space.would_fit((1 << 20) - 10_000 + 1);
             random_step(&fixture, &mut chunks, &mut model, &mut random);
         }
         model.check(&chunks);

@@ -7,6 +7,9 @@ use super::super::handles::Handles;
 use super::super::record::Location;
 use super::super::{ChunkError, rows};
 use super::*;
+use crate::extents::Listing;
+use crate::extents::compact::{compact_one, records_of};
+use crate::extents::free::{free_some, unlink_some};
 use crate::kv::backend::{BackendError, Batch};
 
 /// A payload lies where the store says, also after a restart. If its extent is gone, the search for it ends with an error.
@@ -70,8 +73,8 @@ fn moved_while_read() {
 
 /// Returns the chunks of an extent in the order of the listing, and how many bytes were read for it.
 fn listed(chunks: &Chunks, extent: u64) -> (Vec<Hash>, u64) {
-    let (mut listing, mut read) = (chunks.listing(extent), 0);
-    while let Some(bytes) = chunks.list(&mut listing).unwrap() {
+    let (mut listing, mut read) = (Listing::begin(&chunks.disks, extent), 0);
+    while let Some(bytes) = listing.advance(chunks).unwrap() {
         read += bytes;
     }
     (listing.into_chunks().into_iter().map(|(hash, ..)| hash).collect(), read)
@@ -91,7 +94,7 @@ fn listings() {
     assert_eq!(listed(&chunks, 1).0, hashes[..106]);
     fixture.faults.bad_block.store(2, Ordering::Relaxed);
     assert_eq!(listed(&chunks, 1).0, hashes[..106]);
-    assert_eq!(chunks.records_of(1).unwrap().len(), 106);
+    assert_eq!(records_of(&chunks, 1).unwrap().len(), 106);
 }
 
 /// Chunks are freed and extents unlinked in steps of limited size, but of at least one extent. An extent with a chunk that a record names
@@ -106,11 +109,11 @@ fn freed_in_steps() {
     fixture.reference(&chunks, 1, &hashes[8..9], 0);
     (1..=2).for_each(|number| fixture.transact(&chunks, |index, txn| index.collected(txn, number)));
     let (mut after, mut steps) = (None, 0);
-    while let Some(last) = chunks.free_some(after, 10).unwrap() {
+    while let Some(last) = free_some(&chunks, after, 10).unwrap() {
         (after, steps) = (Some(last), steps + 1);
     }
     assert_eq!((steps, chunks.disks.stored_bytes()), (4, 496));
-    assert_eq!([8192, 1, 1].map(|most| chunks.unlink_some(most).unwrap()), [8192, 4096, 0]);
+    assert_eq!([8192, 1, 1].map(|most| unlink_some(&chunks, most).unwrap()), [8192, 4096, 0]);
     assert_eq!(fixture.extents().len(), 2);
     assert!([1, 3, 4].iter().all(|extent| chunks.disks.folder().handles.get(*extent).is_none()));
     assert_eq!(chunks.disks.folder().syncing.first_unsynced(), Some(2));
@@ -125,7 +128,7 @@ fn half_full_extents_stay() {
     for seed in 0..3 {
         put(&chunks, seed, 2000);
     }
-    assert!(chunks.compact_one().unwrap().is_none());
+    assert!(compact_one(&chunks,).unwrap().is_none());
 
     let fixture = Fixture::new();
     let chunks = fixture.open();
@@ -151,7 +154,7 @@ fn short_extents_are_merged() {
         hashes
     };
     let mut hashes = [store(0..11), store(11..13)].concat();
-    assert!(fixture.open().compact_one().unwrap().is_none(), "a full extent and a short one");
+    assert!(compact_one(&fixture.open(),).unwrap().is_none(), "a full extent and a short one");
     hashes.extend([store(13..15), store(15..17)].concat());
     let before = fixture.extents();
     let chunks = fixture.open();
@@ -174,7 +177,7 @@ fn rows_move_in_steps() {
     });
     let index = Arc::new(SpyIndex { rows: fixture.backend.clone(), ..SpyIndex::default() });
     let chunks = fixture.try_open(index.clone(), config()).unwrap();
-    assert!(chunks.compact_one().unwrap().is_some());
+    assert!(compact_one(&chunks,).unwrap().is_some());
     assert_eq!(index.largest.load(Ordering::Relaxed), 1024 + 1, "the rows of the chunks, and the watermark");
     fixture.sweep(&chunks);
     assert!(!fixture.extents()[0].ends_with("000000000001.extent"));

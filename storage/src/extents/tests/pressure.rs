@@ -40,7 +40,7 @@ impl Full {
     /// Commits the chunks, and deletes every `step`-th. Returns how many that are.
     fn delete(&mut self, step: usize) -> u64 {
         self.fixture.reference(&self.chunks, 1, &self.hashes, 0);
-        assert!(matches!(self.chunks.would_fit(MIB), Err(ChunkError::NoSpace { .. })));
+        assert!(matches!(self.chunks.space.would_fit(MIB), Err(ChunkError::NoSpace { .. })));
         assert!(!self.needs_collect());
         let gone: Vec<Hash> = self.hashes.iter().copied().step_by(step).collect();
         self.fixture.dereference(&self.chunks, 1, &gone, 0);
@@ -49,8 +49,8 @@ impl Full {
     }
 
     fn needs_collect(&self) -> bool {
-        self.chunks.review().unwrap();
-        self.chunks.outlook().needs_collect
+        self.chunks.space.review().unwrap();
+        self.chunks.space.outlook().needs_collect
     }
 
     async fn collect_twice(&self) -> Result<(), ChunkError> {
@@ -78,14 +78,14 @@ async fn the_space_returns() {
     ] {
         let mut full = Full::new(extent, reserve, room, chunk);
         let (before, deleted) = (full.disk.used(), full.delete(step) * chunk);
-        assert!(matches!(full.chunks.would_fit(2 * chunk), Err(ChunkError::Freeing { .. })), "{case}");
+        assert!(matches!(full.chunks.space.would_fit(2 * chunk), Err(ChunkError::Freeing { .. })), "{case}");
         assert!(full.needs_collect(), "{case}");
         full.collect_twice().await.unwrap();
         let listed =
             full.disk.files().unwrap().into_iter().filter(|(path, _)| path.extension().unwrap() != "extent");
         let returned = before + listed.map(|(_, bytes)| bytes).sum::<u64>() - full.disk.used();
         assert!(returned * 10 >= deleted * 9, "{case}: {returned} of {deleted}");
-        full.chunks.would_fit(2 * chunk).unwrap();
+        full.chunks.space.would_fit(2 * chunk).unwrap();
         assert!(!full.needs_collect() && full.disk.events().full == 0, "{case}");
         full.check(&full.chunks);
     }
@@ -98,26 +98,26 @@ async fn the_reserve_pays_for_the_catalogue() {
     let mut full = Full::new(256 * KIB, reserve_bytes, MIB, KIB);
     full.disk.create_dir_all(Path::new("/rows")).unwrap();
     let rows = full.disk.open(Path::new("/rows/db"), Mode::Create).unwrap();
-    full.chunks.reserve().charge_to_reserve(vec!["/rows".into()]);
+    full.chunks.space.reserve().charge_to_reserve(vec!["/rows".into()]);
     let wanted = full.delete(3) * KIB * 9 / 10;
     rows.set_len(40 * MIB).unwrap();
-    assert!(matches!(full.chunks.would_fit(wanted), Err(ChunkError::Freeing { .. })));
+    assert!(matches!(full.chunks.space.would_fit(wanted), Err(ChunkError::Freeing { .. })));
     full.collect_twice().await.unwrap();
-    full.chunks.would_fit(wanted).unwrap();
+    full.chunks.space.would_fit(wanted).unwrap();
 
     let chunks = full.fixture.open_with(Config::new(reserve_bytes, false));
-    chunks.reserve().charge_to_reserve(vec!["/rows".into()]);
-    chunks.would_fit(wanted).unwrap();
+    chunks.space.reserve().charge_to_reserve(vec!["/rows".into()]);
+    chunks.space.would_fit(wanted).unwrap();
     rows.set_len(300 * MIB).unwrap();
-    assert_eq!((chunks.room().unwrap(), chunks.min_free()), (0, reserve_bytes / 2));
+    assert_eq!((chunks.space.room().unwrap(), chunks.space.min_free()), (0, reserve_bytes / 2));
 
     // After a time with room, only new growth counts, however large the catalogue is.
     for room in [100 * MIB, MIB] {
         full.disk.set_capacity(full.disk.used() + reserve_bytes + room);
-        assert_eq!(chunks.room().unwrap(), room);
+        assert_eq!(chunks.space.room().unwrap(), room);
     }
     rows.set_len(400 * MIB).unwrap();
-    assert_eq!(chunks.room().unwrap(), MIB);
+    assert_eq!(chunks.space.room().unwrap(), MIB);
 }
 
 /// Deleting is advised only if it can be enough.
@@ -127,7 +127,7 @@ async fn the_remedy() {
     full.fixture.reference(&full.chunks, 1, &full.hashes, 0);
     for (bytes, expected) in [(MIB / 2, Remedy::DeleteFiles), (2 * MIB, Remedy::FreeOtherSpace)] {
         assert!(
-            matches!(full.chunks.would_fit(bytes), Err(ChunkError::NoSpace { remedy, .. }) if remedy == expected)
+            matches!(full.chunks.space.would_fit(bytes), Err(ChunkError::NoSpace { remedy, .. }) if remedy == expected)
         );
     }
 }
@@ -136,13 +136,13 @@ async fn the_remedy() {
 #[tokio::test(start_paused = true)]
 async fn the_last_bytes_are_freed_on_demand() {
     let mut full = Full::new(2 * MIB, 4 * MIB, MIB, KIB);
-    let (before, wanted) = (full.disk.used(), full.chunks.room().unwrap() + KIB / 2);
+    let (before, wanted) = (full.disk.used(), full.chunks.space.room().unwrap() + KIB / 2);
     full.delete(usize::MAX);
     full.collect_twice().await.unwrap();
     assert_eq!(full.disk.used(), before);
-    assert!(matches!(full.chunks.would_fit(wanted), Err(ChunkError::Freeing { .. })));
+    assert!(matches!(full.chunks.space.would_fit(wanted), Err(ChunkError::Freeing { .. })));
     sweep(&full.fixture.world, &full.chunks, Duration::ZERO).await.unwrap();
-    full.chunks.would_fit(wanted).unwrap();
+    full.chunks.space.would_fit(wanted).unwrap();
 }
 
 /// An upload that is too large does not wait for its own space. Once it is given up, others do.
@@ -151,13 +151,13 @@ async fn an_abandoned_upload() {
     let full = Full::new(256 * KIB, MIB, MIB, 16 * KIB);
     for _ in 0..3 {
         tokio::time::advance(Duration::from_secs(5)).await;
-        assert!(matches!(full.chunks.would_fit(MIB / 2), Err(ChunkError::FilledByUploads { .. })));
+        assert!(matches!(full.chunks.space.would_fit(MIB / 2), Err(ChunkError::FilledByUploads { .. })));
         full.chunks.pin(&full.hashes).unwrap();
     }
     assert!(full.needs_collect());
     tokio::time::advance(Duration::from_secs(10)).await;
-    assert!(matches!(full.chunks.would_fit(2 * MIB), Err(ChunkError::NoSpace { .. })));
-    assert!(matches!(full.chunks.would_fit(MIB / 2), Err(ChunkError::Freeing { .. })));
+    assert!(matches!(full.chunks.space.would_fit(2 * MIB), Err(ChunkError::NoSpace { .. })));
+    assert!(matches!(full.chunks.space.would_fit(MIB / 2), Err(ChunkError::Freeing { .. })));
     full.collect_twice().await.unwrap();
     assert_eq!(full.disk.used(), 0);
 }
@@ -175,7 +175,7 @@ async fn no_power_loss_costs_a_chunk() {
             full.disk.crash_at_sync(sync, Some(sync));
             let done = full.collect_twice().await;
             if !full.disk.power_on() {
-                assert!(done.is_ok() && sync > 8 && full.chunks.room().unwrap() > deleted / 2);
+                assert!(done.is_ok() && sync > 8 && full.chunks.space.room().unwrap() > deleted / 2);
                 break;
             }
             full.fixture.lose_index();
@@ -189,7 +189,7 @@ async fn no_power_loss_costs_a_chunk() {
             full.fixture.reference(&full.chunks, 1, &full.hashes, 0);
             full.chunks.index.lock().replayed();
             full.collect_twice().await.unwrap();
-            assert!(full.chunks.room().unwrap() > deleted / 2, "extents of {extent}, sync {sync}");
+            assert!(full.chunks.space.room().unwrap() > deleted / 2, "extents of {extent}, sync {sync}");
             full.check(&full.chunks);
         }
     }

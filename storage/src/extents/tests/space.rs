@@ -2,6 +2,8 @@
 
 use super::super::ChunkError;
 use super::*;
+use crate::extents::compact::compact_one;
+use crate::extents::free::unlink_some;
 
 /// ENOSPC in the middle of a record leaves a hole. All chunks put before and after it are found, even without an index.
 #[test]
@@ -136,16 +138,19 @@ async fn room_is_counted() {
     let fixture = Fixture::new();
     fixture.faults.free.store(10_300, Ordering::Relaxed);
     let chunks = fixture.open();
-    assert!(!chunks.has_room_now(0), "this needs an answer of the disk");
-    assert!(matches!(chunks.has_room(301), Err(ChunkError::NoSpace { free: 10_300, reserve: 10_000, .. })));
-    chunks.has_room(200).unwrap();
-    assert!(!chunks.has_room_now(101));
-    assert!(chunks.has_room_now(100));
+    assert!(!chunks.space.has_room_now(0), "this needs an answer of the disk");
+    assert!(matches!(
+        chunks.space.has_room(301),
+        Err(ChunkError::NoSpace { free: 10_300, reserve: 10_000, .. })
+    ));
+    chunks.space.has_room(200).unwrap();
+    assert!(!chunks.space.has_room_now(101));
+    assert!(chunks.space.has_room_now(100));
     fixture.faults.free.store(20_000, Ordering::Relaxed);
-    assert!(chunks.has_room(1).is_err(), "the last answer is fresh");
+    assert!(chunks.space.has_room(1).is_err(), "the last answer is fresh");
     tokio::time::advance(std::time::Duration::from_millis(100)).await;
-    assert!(!chunks.has_room_now(0));
-    chunks.has_room(10_000).unwrap();
+    assert!(!chunks.space.has_room_now(0));
+    chunks.space.has_room(10_000).unwrap();
 }
 
 /// Compaction does not start what it cannot finish: repeated interrupted attempts would use up the reserve and free nothing.
@@ -250,8 +255,8 @@ fn compaction_waits_for_rows() {
             index.put(txn, &late).unwrap();
             index.reference(txn, owner(1), &hashes, 0, 2000).unwrap();
             scope.spawn(|| {
-                chunks.compact_one().unwrap();
-                chunks.unlink_some(u64::MAX).unwrap();
+                compact_one(&chunks).unwrap();
+                unlink_some(&chunks, u64::MAX).unwrap();
             });
             // Long enough for a compaction that does not wait.
             std::thread::sleep(std::time::Duration::from_millis(100));
