@@ -1,11 +1,11 @@
 //! What can fail: for one object, or for the whole import.
 
 use gossamer_client::{DeleteError, GetError, Kind, ListError, PutError, StatError};
-use gossamer_s3_client::StatusCode;
+use gossamer_s3_client::{Code, StatusCode};
 
 /// Codes by which a store refuses every request.
-const BAD_LOGIN_CODES: [&str; 4] =
-    ["ExpiredToken", "InvalidAccessKeyId", "RequestTimeTooSkewed", "SignatureDoesNotMatch"];
+const BAD_LOGIN_CODES: [Code; 4] =
+    [Code::ExpiredToken, Code::InvalidAccessKeyId, Code::RequestTimeTooSkewed, Code::SignatureDoesNotMatch];
 
 /// Why something was not imported.
 #[derive(Debug, thiserror::Error)]
@@ -41,7 +41,7 @@ impl Error {
     pub fn kind(&self) -> Kind {
         match self {
             Error::Source(error) if error.is_transient() => Kind::Unavailable,
-            Error::Source(error) if error.code() == "NoSuchBucket" => Kind::NotFound,
+            Error::Source(error) if error.code() == Code::NoSuchBucket => Kind::NotFound,
             Error::Source(error) if error.status() == Some(StatusCode::FORBIDDEN) => Kind::Refused,
             Error::Source(gossamer_s3_client::Error::Certificate(..)) => Kind::Refused,
             Error::Source(gossamer_s3_client::Error::Invalid(_)) => Kind::Usage,
@@ -61,7 +61,7 @@ impl Error {
 
     /// Whether the source has removed the object since it was listed.
     pub(crate) fn is_gone(&self) -> bool {
-        matches!(self, Error::Source(error) if error.code() == "NoSuchKey")
+        matches!(self, Error::Source(error) if error.code() == Code::NoSuchKey)
     }
 }
 

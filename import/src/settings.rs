@@ -1,7 +1,7 @@
 //! Reads the settings of a bucket from the source, and stores them here. A setting is taken over whole, or reported.
 
 use gossamer_s3::import::{BucketSettings, Setting};
-use gossamer_s3_client::{StatusCode, xml};
+use gossamer_s3_client::{Code, StatusCode, xml};
 
 use crate::{BucketImport, Error, Import, Observer, Plan};
 
@@ -25,7 +25,7 @@ impl SourceSettings {
                         all.refused.push((setting, why));
                     }
                 }
-                Err(error) if error.code() == "AccessDenied" => all.hidden.push(setting),
+                Err(error) if error.code() == Code::AccessDenied => all.hidden.push(setting),
                 Err(error) if !is_unsupported(&error) => return Err(error.into()),
                 _ => {}
             }
@@ -64,7 +64,7 @@ impl SourceSettings {
 /// Whether a store says that it has no such feature.
 pub(crate) fn is_unsupported(error: &gossamer_s3_client::Error) -> bool {
     matches!(error.status(), Some(StatusCode::NOT_IMPLEMENTED | StatusCode::METHOD_NOT_ALLOWED))
-        || ["InvalidArgument", "InvalidRequest", "NotImplemented"].contains(&error.code())
+        || error.is_not_understood()
 }
 
 impl BucketImport<'_> {

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use reqwest::Url;
+use gossamer_s3_client::Url;
 use serde::{Deserialize, Serialize};
 
 use super::Credentials;

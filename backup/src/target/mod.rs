@@ -1,13 +1,12 @@
 //! Where backups are stored.
 //!
 //! # Layout
-//! - [`Location`], [`Credentials`]: what the user gives; `folder`, `s3`: the two kinds; `transport`: paced HTTP for S3
+//! - [`Location`], [`Credentials`]: what the user gives; `folder`, `s3`: the two kinds
 
 mod credentials;
 mod folder;
 mod location;
 mod s3;
-mod transport;
 
 use std::ops::Range;
 
@@ -51,7 +50,7 @@ impl Target {
         let store: Box<dyn Store> = match location {
             Location::Folder(root) => Box::new(folder::Folder { root: root.clone(), meter: meter.clone() }),
             Location::S3 { address, credentials, ca } => {
-                Box::new(s3::Bucket::open(address, credentials, ca.as_deref(), meter.clone()).await?)
+                Box::new(s3::Bucket::open(address, credentials, ca.clone(), meter.clone()).await?)
             }
         };
         Ok(Target { store, meter })

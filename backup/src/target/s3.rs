@@ -1,9 +1,4 @@
 //! A target in an S3 store. It needs only PUT, GET, DELETE and ListObjectsV2.
-//!
-//! # Invariants
-//! - Only the given endpoint is contacted, with the given credentials. Neither the environment nor a metadata service is asked.
-//! - Requests are repeated here, each with a fresh signature. The library would count its patience from the beginning of the first
-//!   attempt, which on a slow link has used it up.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -12,30 +7,23 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::TryStreamExt;
+use gossamer_s3_client::{self as s3, Code, Listing, Method, Outage, Refusal, Request, StatusCode};
 use gossamer_world::alerts::one_line;
-use object_store::aws::{AmazonS3, AmazonS3Builder, AwsCredential, Checksum};
-use object_store::path::Path;
-use object_store::{GetOptions, ObjectStore, ObjectStoreExt, RetryConfig, StaticCredentialProvider};
 use tokio::runtime::Handle;
 
-use super::transport::{SILENCE_TIMEOUT, Transport, TransportError};
-use super::{Credentials, S3Address, Store};
-use crate::error::or_damage;
+use super::{Credentials, MAX_FILE_BYTES, S3Address, Store};
 use crate::{Damage, Error, Meter};
 
-/// The pause before the first repetition. It doubles up to the longest one, so all of them take 15 s. After a longer outage, the next run
-/// resumes.
-const FIRST_PAUSE: Duration = Duration::from_millis(100);
-const LONGEST_PAUSE: Duration = Duration::from_secs(4);
-const MAX_REPETITIONS: u32 = 8;
+/// The pauses take 15 s in all. After a longer outage, the next run resumes.
+const PATIENCE: s3::Patience = s3::Patience::Repetitions(8);
+/// Connecting gets no shorter limit, because it has to wait behind the uploads on a slow link.
+const TIMEOUTS: s3::Timeouts =
+    s3::Timeouts { connect: None, silence: Duration::from_secs(30), min_drain_bytes_per_second: 256 << 10 };
 
 pub(super) struct Bucket {
-    /// Sends a checksum with each upload, without which a bucket with a default retention takes none.
-    store: AmazonS3,
-    /// For providers that do not know that header.
-    store_without_checksums: AmazonS3,
-    refuses_checksums: AtomicBool,
-    prefix: String,
+    store: Arc<s3::Store>,
+    address: S3Address,
+    refuses_sha256: AtomicBool,
     meter: Meter,
     runtime: Handle,
 }
@@ -44,66 +32,65 @@ impl Bucket {
     pub(super) async fn open(
         address: &S3Address,
         credentials: &Credentials,
-        ca: Option<&[u8]>,
+        ca: Option<Vec<u8>>,
         meter: Meter,
     ) -> Result<Self, Error> {
         let Credentials { id, secret, session_token, region } = credentials.clone();
-        let key = AwsCredential { key_id: id, secret_key: secret, token: session_token };
-        let builder = AmazonS3Builder::new()
-            .with_endpoint(&address.endpoint)
-            .with_bucket_name(&address.bucket)
-            .with_region(region.as_deref().or_else(|| address.region()).unwrap_or("us-east-1"))
-            .with_credentials(Arc::new(StaticCredentialProvider::new(key)))
-            .with_http_connector(Transport::new(&address.endpoint, ca, meter.clone()).await?)
-            .with_retry(RetryConfig { max_retries: 0, ..RetryConfig::default() })
-            .with_disable_bulk_delete(true);
-        let build =
-            |builder: AmazonS3Builder| builder.build().map_err(|error| Error::Target(error.to_string()));
+        let (endpoint, _) =
+            s3::Endpoint::parse(&address.endpoint).map_err(|error| Error::Target(error.to_string()))?;
+        let config = s3::Config {
+            endpoint,
+            credentials: Some(s3::Credentials { id, secret, session_token }),
+            region: region.or_else(|| address.region().map(str::to_owned)),
+            trust: ca.map_or(s3::Trust::Machine, s3::Trust::Pem),
+            patience: PATIENCE,
+            timeouts: TIMEOUTS,
+            pacer: Arc::new(meter.clone()),
+        };
         Ok(Bucket {
-            store: build(builder.clone().with_checksum_algorithm(Checksum::SHA256))?,
-            store_without_checksums: build(builder)?,
-            refuses_checksums: AtomicBool::new(false),
-            prefix: address.prefix.clone(),
+            store: Arc::new(s3::Store::new(config).await.map_err(|error| explain_failure("", error))?),
+            address: address.clone(),
+            refuses_sha256: AtomicBool::new(false),
             meter,
             runtime: Handle::current(),
         })
     }
 
-    /// Waits for a request about a file. It runs as a task, which merely ends if the runtime shuts down meanwhile.
-    fn request<T: Send + 'static, F>(
+    fn key_of(&self, file: &str) -> String {
+        format!("{}{file}", self.address.prefix)
+    }
+
+    /// Waits for the store's answer. The request runs as a task, which merely ends if the runtime shuts down meanwhile.
+    fn ask<T: Send + 'static, F>(
         &self,
-        file: &str,
-        request: impl Fn(AmazonS3, Path) -> F,
-    ) -> Result<T, Error>
+        request: impl FnOnce(Arc<s3::Store>) -> F,
+    ) -> Result<Result<T, s3::Error>, Error>
     where
-        F: Future<Output = object_store::Result<T>> + Send + 'static,
+        F: Future<Output = Result<T, s3::Error>> + Send + 'static,
     {
-        let (mut repetitions, mut was_silent) = (0, false);
-        loop {
-            let has_checksum = !self.refuses_checksums.load(Ordering::Relaxed);
-            let store = if has_checksum { &self.store } else { &self.store_without_checksums };
-            let task = self.runtime.spawn(request(store.clone(), format!("{}{file}", self.prefix).into()));
-            let error = match self.runtime.block_on(task).map_err(|_| Error::Stopped)? {
-                Ok(answer) => return Ok(answer),
-                Err(error) => error,
-            };
+        let task = self.runtime.spawn(request(self.store.clone()));
+        let answer = self.runtime.block_on(task).map_err(|_| Error::Stopped)?;
+        if answer.is_err() {
             self.meter.check()?;
-            let text = error.to_string();
-            let may_pass = match find_transport_error(&error) {
-                Some(TransportError::Silent) => !std::mem::replace(&mut was_silent, true),
-                Some(found) => matches!(found, TransportError::Busy(..) | TransportError::Connection(_)),
-                None if has_checksum && is_about_checksum(&text) => {
-                    self.refuses_checksums.store(true, Ordering::Relaxed);
-                    true
-                }
-                None => find_element(&text, "Code") == Some("RequestTimeout"),
-            };
-            if !may_pass || repetitions == MAX_REPETITIONS {
-                return Err(cause(file, &error));
-            }
-            std::thread::sleep(LONGEST_PAUSE.min(FIRST_PAUSE * (1 << repetitions)));
-            repetitions += 1;
         }
+        Ok(answer)
+    }
+
+    fn send(&self, request: Request) -> Result<Result<(), s3::Error>, Error> {
+        self.ask(|store| async move { store.call(&request).await.map(drop) })
+    }
+
+    /// A bucket with a default retention takes no upload without a checksum. The SHA-256 costs nothing, because the signature needs it
+    /// anyway. A store that does not know its header gets the MD5.
+    fn upload(&self, file: &str, content: Bytes) -> Result<Result<(), s3::Error>, Error> {
+        let request = Request::new(Method::PUT, &self.address.bucket, &self.key_of(file));
+        if !self.refuses_sha256.load(Ordering::Relaxed) {
+            match self.send(request.clone().body_with_sha256(content.clone()))? {
+                Err(error) if error.is_not_understood() => self.refuses_sha256.store(true, Ordering::Relaxed),
+                answer => return Ok(answer),
+            }
+        }
+        self.send(request.body(content))
     }
 }
 
@@ -113,34 +100,38 @@ impl Store for Bucket {
     }
 
     fn list(&self, folder: &str) -> Result<Vec<(String, u64)>, Error> {
-        self.request(folder, |store, path| {
-            let skipped = path.as_ref().len() + 1;
-            let files = store.list(Some(&path));
-            files
-                .map_ok(move |file| {
-                    (file.location.as_ref().get(skipped..).unwrap_or_default().to_owned(), file.size)
-                })
-                .try_collect()
-        })
+        let bucket = self.address.bucket.clone();
+        let prefix = self.key_of(folder) + "/";
+        let files = self.ask(|store| async move {
+            let path_of = |key: &str| key.strip_prefix(&prefix).unwrap_or_default().to_owned();
+            let entries = store.list(&bucket, &prefix, Listing::Objects);
+            entries.map_ok(|entry| (path_of(&entry.key), entry.size)).try_collect().await
+        });
+        files?.map_err(|error| explain_failure(folder, error))
     }
 
     fn get(&self, file: &str, range: Option<Range<u64>>) -> Result<Bytes, Error> {
-        self.request(file, |store, path| {
-            let options = GetOptions { range: range.clone().map(Into::into), ..GetOptions::default() };
-            async move { store.get_opts(&path, options).await?.bytes().await }
-        })
+        let bucket = self.address.bucket.clone();
+        let key = self.key_of(file);
+        let max_bytes = MAX_FILE_BYTES as usize;
+        match self.ask(|store| async move { store.read(&bucket, &key, range, max_bytes).await })? {
+            Err(error) if error.is_missing() => Err(Damage::missing(file).into()),
+            content => content.map_err(|error| explain_failure(file, error)),
+        }
     }
 
     fn put(&self, file: &str, content: Bytes) -> Result<(), Error> {
-        let put = self.request(file, |store, path| {
-            let content = content.clone();
-            async move { store.put(&path, content.into()).await }
-        });
-        or_damage(put)?.map(drop).map_err(|_| Error::NoBucket)
+        match self.upload(file, content)? {
+            Err(error) if error.is_missing() => Err(Error::NoBucket),
+            stored => stored.map_err(|error| explain_failure(file, error)),
+        }
     }
 
     fn remove(&self, file: &str) -> Result<(), Error> {
-        or_damage(self.request(file, |store, path| async move { store.delete(&path).await })).map(drop)
+        match self.send(Request::new(Method::DELETE, &self.address.bucket, &self.key_of(file)))? {
+            Err(error) if error.is_missing() => Ok(()),
+            removed => removed.map_err(|error| explain_failure(file, error)),
+        }
     }
 
     fn absent(&self) -> Error {
@@ -148,41 +139,48 @@ impl Store for Bucket {
     }
 }
 
-fn find_transport_error(error: &object_store::Error) -> Option<&TransportError> {
-    let mut chain = std::iter::successors(Some(error as &dyn std::error::Error), |error| error.source());
-    chain.find_map(|error| error.downcast_ref())
-}
+impl s3::Pacer for Meter {
+    fn step_bytes(&self) -> usize {
+        Meter::step_bytes(self)
+    }
 
-/// The library passes on the store's own code and message only within its text.
-fn find_element<'a>(text: &'a str, name: &str) -> Option<&'a str> {
-    Some(text.split_once(&format!("<{name}>"))?.1.split_once('<')?.0)
-}
+    fn begin_step(&self, bytes: usize) -> Option<Duration> {
+        self.step(bytes).ok()
+    }
 
-/// Whether a store says that it does not know the header. A checksum that does not match has another code.
-fn is_about_checksum(text: &str) -> bool {
-    match find_element(text, "Code") {
-        Some("NotImplemented") => true,
-        Some("InvalidArgument" | "InvalidRequest") => text.to_ascii_lowercase().contains("checksum"),
-        _ => false,
+    fn hear(&self) {
+        Meter::hear(self);
+    }
+
+    fn is_stopped(&self) -> bool {
+        self.check().is_err()
     }
 }
 
-fn cause(file: &str, error: &object_store::Error) -> Error {
-    let text = match find_transport_error(error) {
-        Some(TransportError::Silent) => return Error::Silent(SILENCE_TIMEOUT.as_secs()),
-        Some(busy @ TransportError::Busy(..)) => busy.to_string(),
-        Some(other) => return Error::Unreachable(other.to_string()),
-        None => error.to_string(),
-    };
-    let message = one_line(find_element(&text, "Message").unwrap_or_default());
-    match (find_element(&text, "Code"), error) {
-        (Some("NoSuchBucket"), _) => Error::NoBucket,
+fn explain_failure(file: &str, error: s3::Error) -> Error {
+    Error::Unreachable(match error {
+        s3::Error::Refused(refusal) => return explain_refusal(file, refusal),
+        s3::Error::Unreachable(_, Outage::Silent(time)) => return Error::Silent(time.as_secs()),
+        s3::Error::Unreachable(_, Outage::Broken(cause)) | s3::Error::Invalid(cause) => cause,
+        s3::Error::Certificate(_, why) if why.contains("SelfSigned") || why.contains("Issuer") => {
+            "its certificate is not trusted; name it, or its authority, with --ca FILE".to_owned()
+        }
+        s3::Error::Certificate(_, why) => why,
+        s3::Error::TooLong(_) => "its answer is longer than any file of a backup".to_owned(),
+        other => return Error::Target(other.to_string()),
+    })
+}
+
+fn explain_refusal(file: &str, refusal: Refusal) -> Error {
+    let message = one_line(&refusal.message);
+    match (refusal.code, refusal.status) {
+        (Code::NoSuchBucket, _) => Error::NoBucket,
         (
-            Some(code @ ("InvalidAccessKeyId" | "SignatureDoesNotMatch" | "ExpiredToken" | "InvalidToken")),
+            Code::InvalidAccessKeyId | Code::SignatureDoesNotMatch | Code::ExpiredToken | Code::InvalidToken,
             _,
-        ) => Error::Credentials(code.to_owned()),
-        (Some("InvalidObjectState"), _) => Error::Archived(file.to_owned()),
-        (Some("AccessDenied"), _) | (None, object_store::Error::PermissionDenied { .. }) => {
+        ) => Error::Credentials(refusal.name),
+        (Code::InvalidObjectState, _) => Error::Archived(file.to_owned()),
+        (Code::AccessDenied, _) | (Code::Absent, StatusCode::FORBIDDEN) => {
             // Some providers report their caps in this way, and only the message tells.
             let says_nothing =
                 message.is_empty() || message.trim_end_matches('.').eq_ignore_ascii_case("access denied");
@@ -192,11 +190,8 @@ fn cause(file: &str, error: &object_store::Error) -> Error {
                 message
             })
         }
-        (_, object_store::Error::NotFound { .. }) => Damage::missing(file).into(),
-        (code, _) if code.is_some_and(|code| code.contains("Quota")) || text.contains("507 Insufficient") => {
-            Error::Full
-        }
-        (Some(code), _) => Error::Target(format!("{code}: {message}")),
-        (None, _) => Error::Target(one_line(&text)),
+        (Code::QuotaExceeded, _) | (_, StatusCode::INSUFFICIENT_STORAGE) => Error::Full,
+        (Code::Absent, _) => Error::Target(one_line(&refusal.to_string())),
+        _ => Error::Target(format!("{}: {message}", refusal.name)),
     }
 }

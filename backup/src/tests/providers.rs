@@ -85,7 +85,8 @@ fn answer(mut stream: &TcpStream, objects: &mut BTreeMap<String, Vec<u8>>, rule:
         (Some((status, code, message)), ..) => (status, error(code, message)),
         (_, "PUT", _) => (200, objects.insert(request.path, body).map(|_| Vec::new()).unwrap_or_default()),
         (_, "DELETE", _) => (200, objects.remove(&request.path).map(|_| Vec::new()).unwrap_or_default()),
-        (_, _, Some((_, prefix))) => {
+        (_, _, Some((_, query))) => {
+            let prefix = query.split('&').next().unwrap();
             let listed = objects.iter().filter(|(key, _)| key.starts_with(&prefix.replace("%2F", "/")));
             let time = "<LastModified>2026-01-01T00:00:00Z</LastModified>";
             let entries: Vec<_> = listed
@@ -143,6 +144,27 @@ fn repetitions() {
     };
     assert!(provider.save(&fixture, capped).is_err_and(|error| error.to_string().contains("cap exceeded")));
     assert_eq!(requests.load(Ordering::Relaxed), 1);
+}
+
+/// A refusal is told in the words of a backup, by its code or else by its status.
+#[test]
+fn refusals() {
+    let fixture = Fixture::with_files(1);
+    let provider = Provider::start(&fixture);
+    for (status, code, expected) in [
+        (404, "NoSuchBucket", "bucket does not exist"),
+        (404, "", "bucket does not exist"),
+        (403, "SignatureDoesNotMatch", "refuses the credentials (SignatureDoesNotMatch)"),
+        (403, "", "the credentials lack a right"),
+        (400, "XMinioAdminBucketQuotaExceeded", "is full"),
+        (507, "XMinioStorageFull", "is full"),
+        (400, "InvalidRequest", "has failed: InvalidRequest: Access Denied."),
+    ] {
+        let rule =
+            move |request: &Request| (request.method == "PUT").then_some((status, code, "Access Denied."));
+        let said = provider.save(&fixture, rule).err().unwrap().to_string();
+        assert!(said.contains(expected), "{said}");
+    }
 }
 
 /// Archived packs stay in use, and the warning ends when its advice is followed. Archived indexes cost an upload, but no backup.

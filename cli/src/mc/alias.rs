@@ -7,7 +7,7 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use gossamer_s3_client::{Config, Credentials, Endpoint, Store, Trust};
+use gossamer_s3_client::{Code, Config, Credentials, Endpoint, Patience, Store, Trust};
 use rustix::fs::{Access, access};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
@@ -18,7 +18,7 @@ use crate::failure::Failure;
 
 const FILE: &str = "config.json";
 /// Many init jobs start together with their server, and do not wait for it.
-const PATIENCE: Duration = Duration::from_secs(5);
+const PATIENCE: Patience = Patience::Time(Duration::from_secs(5));
 
 #[derive(Serialize, Deserialize)]
 struct Saved {
@@ -53,11 +53,10 @@ impl Host {
             session_token: self.session_token.clone(),
         });
         Ok(Config {
-            endpoint,
-            credentials: Some(key).filter(|key| !key.id.is_empty()),
             region: std::env::var("MC_REGION").ok().filter(|region| !region.is_empty()),
             trust: if options.insecure { Trust::Any } else { Trust::Machine },
             patience: PATIENCE,
+            ..Config::new(endpoint, Some(key).filter(|key| !key.id.is_empty()))
         })
     }
 }
@@ -112,7 +111,7 @@ async fn set(options: &Options, given: SetAlias) -> Result<(), Failure> {
     // Scripts repeat this command to wait for their server. A valid key need not have the right to list buckets.
     if given.api.or(given.signature).is_none()
         && let Err(error) = store.buckets().await
-        && error.code() != "AccessDenied"
+        && error.code() != Code::AccessDenied
     {
         return Err(failed(format!("the alias `{name}` was not saved: {error}")));
     }

@@ -1,6 +1,6 @@
 //! `mc mb`, `mc version` and `mc cors`.
 
-use gossamer_s3_client::{Method, Request, xml};
+use gossamer_s3_client::{Code, Method, Request, xml};
 use serde_json::json;
 
 use super::args::{Cors, Mb, Options, Version};
@@ -55,7 +55,7 @@ async fn create(Remote { store, bucket, .. }: &Remote, mb: &Mb) -> Result<bool, 
         request = request.header("x-amz-bucket-object-lock-enabled", "true");
     }
     match store.call(&request).await {
-        Err(error) if error.code() == "BucketAlreadyOwnedByYou" => Ok(false),
+        Err(error) if error.code() == Code::BucketAlreadyOwnedByYou => Ok(false),
         created => Ok(created.map(|_| true)?),
     }
 }

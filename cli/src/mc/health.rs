@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gossamer_s3_client::{Config, Method, Request, Store};
+use gossamer_s3_client::{Config, Method, Patience, Request, Store};
 use serde_json::json;
 use tokio::time::sleep;
 
@@ -62,7 +62,7 @@ pub(super) async fn info(options: &Options, name: &str) -> Result<(), Failure> {
 }
 
 async fn unsigned(options: &Options, name: &str) -> Result<Store, Failure> {
-    Ok(Store::new(Config { credentials: None, patience: Duration::ZERO, ..config(options, name)? }).await?)
+    Ok(Store::new(Config { credentials: None, patience: Patience::NONE, ..config(options, name)? }).await?)
 }
 
 fn config(options: &Options, path: &str) -> Result<Config, Failure> {

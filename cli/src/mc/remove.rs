@@ -1,7 +1,7 @@
 //! `mc rm` and `mc rb`. Unlike those of MinIO's client, they never remove local files, so a mistyped alias does no harm.
 
 use futures_util::TryStreamExt;
-use gossamer_s3_client::{Entry, Listing, Method, Request};
+use gossamer_s3_client::{Code, Entry, Listing, Method, Request};
 use serde_json::json;
 
 use super::args::{Options, Rb, Rm};
@@ -31,8 +31,8 @@ pub(super) async fn bucket(options: &Options, rb: &Rb, path: &str) -> Result<(),
     let remote = Remote::of_bucket(options, path).await?;
     let request = Request::new(Method::DELETE, &remote.bucket, "");
     match remote.store.call(&request).await {
-        Err(error) if rb.force && error.code() == "NoSuchBucket" => return Ok(()),
-        Err(error) if rb.force && error.code() == "BucketNotEmpty" => {
+        Err(error) if rb.force && error.code() == Code::NoSuchBucket => return Ok(()),
+        Err(error) if rb.force && error.code() == Code::BucketNotEmpty => {
             all(options, &remote, Listing::Versions).await?;
             remote.store.call(&request).await?
         }

@@ -8,6 +8,8 @@ use reqwest::Response;
 
 use crate::{Error, HeaderMap, Method, Request, StatusCode, Store};
 
+const OTHER_RANGE: Error = Error::Malformed("it has another range than was asked for");
+
 /// The headers of an object.
 #[derive(Clone, Debug)]
 pub struct Head {
@@ -68,6 +70,28 @@ impl Store {
         let head = Head::of(&answer)?;
         Ok(Download { remaining: 0..head.size, head, store: self, request, answer: Some(Box::new(answer)) })
     }
+
+    /// Reads an object into memory, or what it has of a range that is not empty. If the connection breaks, it begins anew.
+    pub async fn read(
+        &self,
+        bucket: &str,
+        key: &str,
+        range: Option<Range<u64>>,
+        max_bytes: usize,
+    ) -> Result<Bytes, Error> {
+        let mut request = Request::new(Method::GET, bucket, key);
+        if let Some(range) = &range {
+            request = request.header("range", format!("bytes={}-{}", range.start, range.end - 1));
+        }
+        self.repeat(|| async {
+            let answer = self.attempt(&request).await?;
+            // Without a length, a broken connection would look like the end of the content.
+            Head::of(&answer)?;
+            range.as_ref().map(|range| check_range(&answer, range)).transpose()?;
+            self.transport.read_body(answer, max_bytes).await
+        })
+        .await
+    }
 }
 
 impl Download<'_> {
@@ -90,7 +114,7 @@ impl Download<'_> {
                 Some(answer) => answer,
                 None => Box::new(self.ask_for_remaining().await?),
             };
-            match self.store.piece(&mut answer).await {
+            match self.store.transport.read_piece(&mut answer).await {
                 Ok(Some(piece)) if piece.len() as u64 <= self.remaining.end - self.remaining.start => {
                     self.remaining.start += piece.len() as u64;
                     self.answer = Some(answer);
@@ -117,11 +141,19 @@ impl Download<'_> {
         if now.etag != self.head.etag || now.modified_ms != self.head.modified_ms {
             return Err(Error::Replaced);
         }
-        if header(&answer, "content-range") != format!("bytes {range}/{}", self.head.size) {
-            return Err(Error::Malformed("it has another range than was asked for"));
+        if check_range(&answer, &self.remaining)? != self.head.size {
+            return Err(OTHER_RANGE);
         }
         Ok(answer)
     }
+}
+
+/// Fails unless an answer has all that its object has of this range. Returns the size of the object.
+fn check_range(answer: &Response, range: &Range<u64>) -> Result<u64, Error> {
+    let (found, size) = header(answer, "content-range").split_once('/').ok_or(OTHER_RANGE)?;
+    let size: u64 = size.parse().map_err(|_| OTHER_RANGE)?;
+    let expected = format!("bytes {}-{}", range.start, range.end.min(size).saturating_sub(1));
+    if found == expected { Ok(size) } else { Err(OTHER_RANGE) }
 }
 
 fn with_checksum(request: Request) -> Request {

@@ -1,5 +1,6 @@
 //! What can fail.
 
+use std::time::Duration;
 use std::{fmt, io};
 
 use crate::{Endpoint, HeaderMap, StatusCode, xml};
@@ -9,7 +10,7 @@ use crate::{Endpoint, HeaderMap, StatusCode, xml};
 pub enum Error {
     /// There is no connection, or it broke or fell silent.
     #[error("no answer from {0}: {1}")]
-    Unreachable(Endpoint, String),
+    Unreachable(Endpoint, Outage),
     /// The store has not proved who it is.
     #[error("the certificate of {0} is not trusted: {1}")]
     Certificate(Endpoint, String),
@@ -19,6 +20,9 @@ pub enum Error {
     /// The answer makes no sense.
     #[error("the answer is not that of an S3 store: {0}")]
     Malformed(&'static str),
+    /// The answer has more than this many bytes.
+    #[error("the answer is longer than {} MiB", .0 >> 20)]
+    TooLong(usize),
     /// The request cannot be sent.
     #[error("{0}")]
     Invalid(String),
@@ -30,13 +34,61 @@ pub enum Error {
     Content(#[from] io::Error),
 }
 
+/// Why there is no answer.
+#[derive(Debug, thiserror::Error)]
+pub enum Outage {
+    /// Nothing has moved for this long.
+    #[error("it was silent for {} s", .0.as_secs())]
+    Silent(Duration),
+    /// The connection has failed, for this cause.
+    #[error("{0}")]
+    Broken(String),
+}
+
+macro_rules! codes {
+    ($($code:ident),*) => {
+        /// The error codes of S3 that make a difference to a caller.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum Code {
+            $(#[doc = stringify!($code)] $code,)*
+            /// Any of the names that providers have for this.
+            QuotaExceeded,
+            /// Any other code.
+            Other,
+            /// There is no error document.
+            Absent,
+        }
+
+        impl Code {
+            fn of(name: &str) -> Code {
+                match name {
+                    $(stringify!($code) => Code::$code,)*
+                    "" => Code::Absent,
+                    _ if name.contains("Quota") => Code::QuotaExceeded,
+                    _ => Code::Other,
+                }
+            }
+        }
+    };
+}
+
+codes! {
+    AccessDenied, AuthorizationHeaderMalformed, BucketAlreadyOwnedByYou, BucketNotEmpty, ExpiredToken,
+    InvalidAccessKeyId, InvalidArgument, InvalidObjectState, InvalidRequest, InvalidToken, NoSuchBucket,
+    NoSuchKey, NotImplemented, RequestTimeTooSkewed, RequestTimeout, SignatureDoesNotMatch, SlowDown
+}
+
 /// An error answer.
 #[derive(Debug)]
 pub struct Refusal {
-    status: StatusCode,
-    /// Empty if the answer has no error document.
-    code: String,
-    message: String,
+    /// That of HTTP.
+    pub status: StatusCode,
+    /// What `name` stands for.
+    pub code: Code,
+    /// The code as the store has written it, for people.
+    pub name: String,
+    /// The store's explanation, which may be empty.
+    pub message: String,
     /// The region for which the store wants requests to be signed.
     pub(crate) region: Option<String>,
 }
@@ -47,15 +99,26 @@ impl Error {
         if let Error::Refused(refusal) = self { Some(refusal.status) } else { None }
     }
 
-    /// The S3 code of an error answer, like `NoSuchKey`. Otherwise empty.
-    pub fn code(&self) -> &str {
-        if let Error::Refused(refusal) = self { &refusal.code } else { "" }
+    /// The code of an error answer.
+    pub fn code(&self) -> Code {
+        if let Error::Refused(refusal) = self { refusal.code } else { Code::Absent }
     }
 
     /// Whether the same request may succeed later.
     pub fn is_transient(&self) -> bool {
         matches!(self, Error::Unreachable(..))
+            || self.code() == Code::RequestTimeout
             || self.status().is_some_and(|status| matches!(status.as_u16(), 408 | 429 | 500 | 502..=504))
+    }
+
+    /// Whether the store lacks what was asked for, and does not say that it lacks the whole bucket.
+    pub fn is_missing(&self) -> bool {
+        self.status() == Some(StatusCode::NOT_FOUND) && self.code() != Code::NoSuchBucket
+    }
+
+    /// Whether the store answers as it would to a header or parameter that it does not know.
+    pub fn is_not_understood(&self) -> bool {
+        matches!(self.code(), Code::InvalidArgument | Code::InvalidRequest | Code::NotImplemented)
     }
 
     /// Keeps the innermost cause.
@@ -67,7 +130,7 @@ impl Error {
         } else if error.is_connect() && cause.starts_with("received corrupt message") {
             Error::Invalid(format!("{endpoint} does not speak TLS; its URL may begin with http://"))
         } else {
-            Error::Unreachable(endpoint.clone(), cause)
+            Error::Unreachable(endpoint.clone(), Outage::Broken(cause))
         }
     }
 }
@@ -86,16 +149,21 @@ impl Refusal {
         let region = region.or_else(|| Some(headers.get("x-amz-bucket-region")?.to_str().ok()?.to_owned()));
         let region =
             region.filter(|region| !region.is_empty() && region.bytes().all(|byte| byte.is_ascii_graphic()));
-        Refusal { status, code: code.unwrap_or_default(), message, region }
+        let name = code.unwrap_or_default();
+        Refusal { status, code: Code::of(&name), name, message, region }
     }
 }
 
 impl fmt::Display for Refusal {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let name = if self.code.is_empty() { format!("HTTP {}", self.status) } else { self.code.clone() };
+        let name = if self.name.is_empty() { format!("HTTP {}", self.status) } else { self.name.clone() };
         match self.message.trim_end_matches('.') {
             "" => out.write_str(&name),
             message => write!(out, "{message} ({name})"),
         }
     }
+}
+
+pub(crate) fn invalid(why: impl ToString) -> Error {
+    Error::Invalid(why.to_string())
 }

@@ -1,7 +1,8 @@
-//! A small client of any S3 store, for `gossamer import` and `mc`. `object_store` signs its requests, and `reqwest` sends them.
+//! A small client of any S3 store, for backups, `gossamer import` and `mc`. `object_store` signs its requests, and `reqwest` sends them.
 //!
 //! # Layout
-//! - `endpoint`: the address of a store, and a key for it; `request`: what is asked; `store`: signs, sends and repeats it
+//! - `endpoint`: the address of a store, and a key for it; `request`: what is asked; `store`: signs and repeats it
+//! - `transport`: HTTP, TLS and timeouts; `pace`: the rate of uploads, and the pauses between attempts
 //! - `list`: buckets, objects and versions; `download`, `upload`: content; [`xml`]: documents; `error`: what can fail
 //!
 //! # Invariants
@@ -16,21 +17,25 @@ mod download;
 mod endpoint;
 mod error;
 mod list;
+mod pace;
 mod request;
 mod store;
 #[cfg(test)]
 mod tests;
+mod transport;
 mod upload;
 pub mod xml;
 
 pub use download::{Download, Head};
 pub use endpoint::{Credentials, Endpoint, EndpointError};
-pub use error::{Error, Refusal};
+pub use error::{Code, Error, Outage, Refusal};
 pub use list::{Entry, EntryKind, Listing};
+pub use pace::{Pacer, Patience};
 pub use request::Request;
 pub use reqwest::header::HeaderMap;
-pub use reqwest::{Method, StatusCode};
-pub use store::{Config, Store, Trust};
+pub use reqwest::{Method, StatusCode, Url};
+pub use store::{Config, Store};
+pub use transport::{Timeouts, Trust};
 
 /// Reads arbitrary bytes as everything that comes from outside.
 #[doc(hidden)]

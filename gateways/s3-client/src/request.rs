@@ -4,6 +4,7 @@ use bytes::Bytes;
 use data_encoding::BASE64;
 use md5::{Digest, Md5};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use ring::digest;
 
 use crate::{Endpoint, Error, Method};
 
@@ -19,6 +20,8 @@ pub struct Request {
     query: Vec<String>,
     pub(crate) headers: Vec<(&'static str, String)>,
     pub(crate) body: Bytes,
+    /// That of the body, if it is known already.
+    pub(crate) sha256: Option<digest::Digest>,
 }
 
 impl Request {
@@ -26,7 +29,7 @@ impl Request {
     pub fn new(method: Method, bucket: &str, key: &str) -> Self {
         let (bucket, slash) = (utf8_percent_encode(bucket, RESERVED), if key.is_empty() { "" } else { "/" });
         let path = format!("/{bucket}{slash}{}", utf8_percent_encode(key, RESERVED_IN_PATH));
-        Request { method, path, query: Vec::new(), headers: Vec::new(), body: Bytes::new() }
+        Request { method, path, query: Vec::new(), headers: Vec::new(), body: Bytes::new(), sha256: None }
     }
 
     /// Adds a parameter.
@@ -46,6 +49,13 @@ impl Request {
         let body = body.into();
         let md5 = BASE64.encode(&Md5::digest(&body));
         Request { body, ..self.header("content-md5", md5) }
+    }
+
+    /// Sets the body, and its SHA-256. Not every store knows that header.
+    pub fn body_with_sha256(self, body: Bytes) -> Self {
+        let sha256 = digest::digest(&digest::SHA256, &body);
+        let request = self.header("x-amz-checksum-sha256", BASE64.encode(sha256.as_ref()));
+        Request { body, sha256: Some(sha256), ..request }
     }
 
     pub(crate) fn url(&self, endpoint: &Endpoint) -> Result<String, Error> {

@@ -1,3 +1,4 @@
+use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use futures_util::TryStreamExt;
@@ -24,15 +25,8 @@ async fn scripted(script: Vec<(&'static str, String)>) -> Store {
             stream.write_all(answer.as_bytes()).await.unwrap();
         }
     });
-    Store::new(Config {
-        endpoint,
-        credentials,
-        region: None,
-        trust: Trust::Machine,
-        patience: Duration::from_secs(5),
-    })
-    .await
-    .unwrap()
+    let patience = Patience::Time(Duration::from_secs(5));
+    Store::new(Config { patience, ..Config::new(endpoint, credentials) }).await.unwrap()
 }
 
 fn answer(status: u16, headers: &str, body: &str) -> String {
@@ -57,6 +51,68 @@ async fn broken_download() {
         let next = download.next().await.map_or_else(|error| error.to_string(), |piece| format!("{piece:?}"));
         assert!(next.contains(expected), "{next}");
     }
+}
+
+/// What is read into memory is all that the object has of the range, or an error.
+#[tokio::test]
+async fn read_range() {
+    let part =
+        |range, body| answer(206, &format!("content-length: 2\r\ncontent-range: bytes {range}\r\n"), body);
+    let store = scripted(vec![
+        ("bytes=2-8", part("2-3/4", "c")),
+        ("bytes=2-8", part("2-3/4", "cd")),
+        ("bytes=2-8", part("2-3/9", "cd")),
+        ("bytes=2-8", answer(200, "content-length: 4\r\n", "abcd")),
+        ("bytes=2-8", answer(206, "content-range: bytes 2-3/4\r\n", "c")),
+        ("bytes=2-8", part("2-3/4", "cd")),
+    ])
+    .await;
+    assert_eq!(store.read("b", "k", Some(2..9), 2).await.unwrap(), "cd");
+    for _ in 0..3 {
+        assert!(matches!(store.read("b", "k", Some(2..9), 9).await, Err(Error::Malformed(_))));
+    }
+    assert!(matches!(store.read("b", "k", Some(2..9), 1).await, Err(Error::TooLong(1))));
+}
+
+/// Repetitions are counted however long the attempts take, and a second silence ends them.
+#[tokio::test(start_paused = true)]
+async fn counted_repetitions() {
+    let endpoint = Endpoint::parse("http://store").unwrap().0;
+    let outages: [(fn() -> Outage, u32); 2] =
+        [(|| Outage::Broken(String::new()), 8), (|| Outage::Silent(Duration::ZERO), 1)];
+    for (outage, repetitions) in outages {
+        let mut backoff = pace::Backoff::new(Patience::Repetitions(8), &pace::FullSpeed);
+        for attempt in 0..=repetitions {
+            tokio::time::sleep(Duration::from_secs(600)).await;
+            let next = backoff.after(Error::Unreachable(endpoint.clone(), outage())).await;
+            assert_eq!(next.is_ok(), attempt < repetitions);
+        }
+    }
+}
+
+/// An upload may take longer than the limit on silence. The limit counts from its last step.
+#[tokio::test]
+async fn paced_upload() {
+    struct Slow(Once);
+    impl Pacer for Slow {
+        fn step_bytes(&self) -> usize {
+            1
+        }
+
+        fn begin_step(&self, _: usize) -> Option<Duration> {
+            // Not earlier, or the clock would leap while the connection is made.
+            self.0.call_once(tokio::time::pause);
+            Some(Duration::from_secs(50))
+        }
+    }
+    let mute = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let endpoint = Endpoint::parse(&format!("http://{}", mute.local_addr().unwrap())).unwrap().0;
+    let config = Config { pacer: Arc::new(Slow(Once::new())), ..Config::new(endpoint, None) };
+    let store = Store::new(config).await.unwrap();
+    let began = tokio::time::Instant::now();
+    let error = store.call(&Request::new(Method::PUT, "b", "k").body("abcd")).await.unwrap_err();
+    assert!(matches!(error, Error::Unreachable(_, Outage::Silent(_))), "{error}");
+    assert!(began.elapsed() >= Duration::from_secs(3 * 50 + 60));
 }
 
 /// The client learns the region, pages through a listing of the first version, and ends one that would never end.

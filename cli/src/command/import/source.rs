@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use gossamer_s3_client::{Config, Credentials, Endpoint, Entry, Error, Store, Trust};
+use gossamer_s3_client::{Code, Config, Credentials, Endpoint, Entry, Error, Patience, Store, Trust};
 
 use crate::args::{Common, Import};
 use crate::failure::{Failure, USAGE};
 
 /// A wrong address fails soon. Once the store has answered, it gets as much time as the cluster.
-const FIRST_PATIENCE: Duration = Duration::from_secs(1);
+const FIRST_PATIENCE: Patience = Patience::Time(Duration::from_secs(1));
 
 /// The store, and the buckets to import from it.
 pub(super) async fn open(common: &Common, args: &Import) -> Result<(Store, Vec<Entry>), Failure> {
@@ -21,15 +21,15 @@ pub(super) async fn open(common: &Common, args: &Import) -> Result<(Store, Vec<E
     let credentials = if in_url.is_some() { in_url } else { credentials(args)? };
     let has_key = credentials.is_some();
     let trust = args.ca.clone().map_or(Trust::Machine, Trust::File);
-    let config =
-        Config { endpoint, credentials, region: given(args.region.clone()), trust, patience: FIRST_PATIENCE };
+    let region = given(args.region.clone());
+    let config = Config { region, trust, patience: FIRST_PATIENCE, ..Config::new(endpoint, credentials) };
     let store = Store::new(config).await.map_err(|error| Failure::new(USAGE, error))?;
     let mut buckets = match store.buckets().await {
-        Err(error) if error.code() == "AccessDenied" && !named.is_empty() => Vec::new(),
+        Err(error) if error.code() == Code::AccessDenied && !named.is_empty() => Vec::new(),
         listed => listed.map_err(|error| explained("list the buckets", error, has_key))?,
     };
     buckets.retain(|bucket| named.is_empty() || named.contains(bucket.key.as_str()));
-    let store = store.with_patience(common.timeout);
+    let store = store.with_patience(Patience::Time(common.timeout));
     for name in named {
         store
             .has_keys(name, "")
@@ -71,12 +71,12 @@ fn given(text: Option<String>) -> Option<String> {
 
 fn explained(doing: &str, error: Error, has_key: bool) -> Failure {
     let advice = match (&error, error.code()) {
-        (_, "AccessDenied") if !has_key => NO_KEY,
-        (_, "AccessDenied") => "; name only the buckets that this key may read",
-        (_, "SignatureDoesNotMatch") => "; the secret is wrong, or a proxy changes the header Host",
-        (_, "AuthorizationHeaderMalformed") => "; --region names the store's region",
+        (_, Code::AccessDenied) if !has_key => NO_KEY,
+        (_, Code::AccessDenied) => "; name only the buckets that this key may read",
+        (_, Code::SignatureDoesNotMatch) => "; the secret is wrong, or a proxy changes the header Host",
+        (_, Code::AuthorizationHeaderMalformed) => "; --region names the store's region",
         (Error::Certificate(..), _) => "; name it, or its authority, with --ca FILE",
-        (Error::Malformed(_) | Error::Refused(_), "") => {
+        (Error::Malformed(_) | Error::TooLong(_) | Error::Refused(_), Code::Absent) => {
             "; the URL has to be that of the S3 port, with the right scheme"
         }
         _ => "",

@@ -1,13 +1,12 @@
 //! A program that speaks S3.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use anyhow::Result;
 use bytes::Bytes;
 use futures_util::TryStreamExt;
 use gossamer_in_process::{Machine, Waiter};
-use gossamer_s3_client::{Config, Credentials, Endpoint, Entry, Listing, Method, Request, Store, Trust};
+use gossamer_s3_client::{Config, Credentials, Endpoint, Entry, Listing, Method, Request, Store};
 
 use super::Interface;
 use super::command::S3_LOGIN;
@@ -21,18 +20,8 @@ pub(crate) struct S3 {
 impl S3 {
     pub(super) fn connect(machine: &Machine) -> Result<S3> {
         let (id, secret) = S3_LOGIN;
-        let config = Config {
-            endpoint: Endpoint::parse(&machine.s3_url)?.0,
-            credentials: Some(Credentials {
-                id: id.to_owned(),
-                secret: secret.to_owned(),
-                session_token: None,
-            }),
-            region: None,
-            // There is no TLS, so the machine's certificates need not be read.
-            trust: Trust::Any,
-            patience: Duration::ZERO,
-        };
+        let key = Credentials { id: id.to_owned(), secret: secret.to_owned(), session_token: None };
+        let config = Config::new(Endpoint::parse(&machine.s3_url)?.0, Some(key));
         Ok(S3 { waiter: machine.waiter.clone(), store: machine.waiter.wait(Store::new(config))? })
     }
 

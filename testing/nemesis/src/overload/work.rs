@@ -1,7 +1,6 @@
 //! The requests of one client.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use bytes::Bytes;
@@ -96,14 +95,7 @@ impl Worker {
                     s3::Endpoint::parse(&format!("http://{}:4070", cluster.lab.address(Host(1))))?;
                 let credentials =
                     Some(s3::Credentials { id: BUCKET.into(), secret: secret.into(), session_token: None });
-                let config = s3::Config {
-                    endpoint,
-                    credentials,
-                    region: None,
-                    trust: s3::Trust::Machine,
-                    patience: Duration::ZERO,
-                };
-                Worker::S3(runtime.run(Store::new(config))?.into())
+                Worker::S3(runtime.run(Store::new(s3::Config::new(endpoint, credentials)))?.into())
             }
         })
     }
@@ -124,7 +116,7 @@ impl Worker {
                 let put =
                     Request::new(Method::PUT, BUCKET, &file.to_string()).body(content(file, SMALL_BYTES));
                 match store.call(&put).await {
-                    Err(error) if error.code() == "SlowDown" => return Ok(Outcome::Refused),
+                    Err(error) if error.code() == s3::Code::SlowDown => return Ok(Outcome::Refused),
                     answer => answer?,
                 };
             }
