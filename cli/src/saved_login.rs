@@ -7,6 +7,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use gossamer_proto::token::Token;
+use gossamer_world::small_file::Access;
 
 use crate::failure::{FAILED, Failure};
 use crate::user_files;
@@ -39,7 +40,7 @@ impl SavedLogin {
 
     pub(crate) fn write(&self) -> Result<(), Failure> {
         let lines = [&[self.credential.to_string()], &self.queues[..]].concat();
-        user_files::replace(&SavedLogin::path()?, &(lines.join("\n") + "\n"))
+        user_files::replace(&SavedLogin::path()?, &(lines.join("\n") + "\n"), Access::Owner)
     }
 
     /// Keeps a user signed in who has saved the token of this cluster and now replaced it.

@@ -1,12 +1,11 @@
 //! Files with settings in the user's home folder. They may hold secrets.
 
-use std::fs::{self, DirBuilder, OpenOptions};
-use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::fs::{self, DirBuilder};
+use std::io;
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
-use gossamer_proto::hex;
-use gossamer_world::World;
+use gossamer_world::small_file::{self, Access, Durability};
 
 use crate::failure::{FAILED, Failure};
 
@@ -36,25 +35,16 @@ pub(crate) fn state_dir() -> Result<PathBuf, Failure> {
     }
 }
 
-/// Replaces a file as a whole, with one that only its owner can read. A symbolic link to it stays.
-pub(crate) fn replace(path: &Path, text: &str) -> Result<(), Failure> {
+/// Replaces a file as a whole. A symbolic link to it stays.
+pub(crate) fn replace(path: &Path, text: &str, access: Access) -> Result<(), Failure> {
     let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
     // People name /dev/null to turn a file off.
     if path.exists() && !path.is_file() {
         return Err(failed(&path, &io::Error::other("this is not a regular file")));
     }
-    let new = path.with_extension(format!("{}.new", hex(&World::real().random.id()[..4])));
-    let write = || {
-        path.parent().map_or(Ok(()), |dir| DirBuilder::new().recursive(true).mode(0o700).create(dir))?;
-        let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&new)?;
-        file.write_all(text.as_bytes())?;
-        file.sync_all()?;
-        fs::rename(&new, &path)
-    };
-    write().map_err(|error| {
-        let _ = fs::remove_file(&new);
-        failed(&path, &error)
-    })
+    let made = path.parent().map_or(Ok(()), |dir| DirBuilder::new().recursive(true).mode(0o700).create(dir));
+    made.and_then(|()| small_file::replace_private(&path, text.as_bytes(), access, Durability::OldOrNew))
+        .map_err(|error| failed(&path, &error))
 }
 
 pub(crate) fn failed(path: &Path, error: &io::Error) -> Failure {

@@ -6,6 +6,7 @@ use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
+use gossamer_world::small_file;
 use rustix::fs::Mode;
 
 use crate::{Event, Events};
@@ -57,7 +58,7 @@ const OWN_NAMES: [&str; 37] = [
 ];
 
 /// Prefixes of further names that gossamer creates: those from `gossamer dev` and `doctor`, logs and whole nodes that were set aside, and
-/// files with queue servers' addresses, whose names may end with a process id.
+/// files with queue servers' addresses, whose names may have a suffix.
 const OWN_NAME_PREFIXES: [&str; 6] =
     ["node-", ".doctor-", "damaged-", "diverged-", "log-before-", "queue-servers"];
 
@@ -74,7 +75,7 @@ pub fn other_than_ours(dir: &Path) -> Option<PathBuf> {
 
 fn is_ours(name: &str) -> bool {
     let is_one_of_many = OWN_NAME_PREFIXES.iter().any(|begin| name.starts_with(begin));
-    is_one_of_many || OWN_NAMES.contains(&name.strip_suffix(".new").unwrap_or(name))
+    is_one_of_many || OWN_NAMES.contains(&small_file::strip_draft_suffix(name))
 }
 
 /// Removes other users' permissions from an existing data folder, and reports that. If the folder also contains entries that are not

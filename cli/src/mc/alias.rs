@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File};
-use std::io::{self, IsTerminal, Write};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
+use std::io::{self, IsTerminal};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use gossamer_s3_client::{Code, Config, Credentials, Endpoint, Patience, Store, Trust};
+use gossamer_world::small_file::{self, Durability};
 use rustix::fs::{Access, access};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
@@ -169,12 +170,13 @@ fn change<T>(options: &Options, change: impl FnOnce(&mut Saved) -> T) -> Result<
     locked.lock().map_err(unwritable)?;
     let mut saved = load(&folder)?;
     let outcome = change(&mut saved);
-    let write = || {
-        let draft = folder.join(format!("{FILE}.new"));
-        let mut file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&draft)?;
-        file.write_all(&serde_json::to_vec_pretty(&saved)?)?;
-        file.sync_all()?;
-        fs::rename(draft, folder.join(FILE))
-    };
-    write().map(|()| outcome).map_err(unwritable)
+    let content = serde_json::to_vec_pretty(&saved).map_err(failed)?;
+    small_file::replace_private(
+        &folder.join(FILE),
+        &content,
+        small_file::Access::Owner,
+        Durability::OldOrNew,
+    )
+    .map_err(unwritable)?;
+    Ok(outcome)
 }

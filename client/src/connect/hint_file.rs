@@ -3,14 +3,13 @@
 //! Files beside the hints record the cluster's epoch, and that all its servers encrypt.
 
 use std::fs;
-use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use gossamer_proto::credentials::Credentials;
 use gossamer_proto::hex;
 use gossamer_proto::token::Token;
+use gossamer_world::small_file::{self, Access, Durability};
 
 /// Hints older than this are renewed, because machines come and go.
 const MAX_HINT_AGE: Duration = Duration::from_secs(3600);
@@ -97,27 +96,15 @@ impl HintFile {
     }
 }
 
-/// Writes a file, if there is a path for it. A failure is only logged.
+/// Writes a file, if there is a path for it. A failure is only logged. Others may not read it: a user's clusters are private.
 fn write(path: Option<PathBuf>, text: &str) {
     let Some(path) = path else { return };
     let written = path.parent().map_or(Ok(()), fs::create_dir_all);
-    if let Err(error) = written.and_then(|()| replace(&path, text)) {
+    let replace =
+        |()| small_file::replace_private(&path, text.as_bytes(), Access::Owner, Durability::Unsynced);
+    if let Err(error) = written.and_then(replace) {
         tracing::debug!(%error, path = %path.display(), "what was found is not remembered");
     }
-}
-
-/// Replaces the file as a whole, as another process may be reading it. Others may not read it: a user's clusters are
-/// private.
-fn replace(path: &Path, text: &str) -> io::Result<()> {
-    let new = path.with_extension(format!("{}.new", std::process::id()));
-    fs::OpenOptions::new()
-        .write(true)
-        .create(true)
-        .truncate(true)
-        .mode(0o600)
-        .open(&new)?
-        .write_all(text.as_bytes())?;
-    fs::rename(&new, path)
 }
 
 #[cfg(test)]

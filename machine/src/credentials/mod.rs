@@ -8,12 +8,12 @@ pub(crate) mod members;
 
 use std::fs;
 use std::io::{self, Write};
-use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use gossamer_proto::hex;
 use gossamer_proto::token::Token;
 use gossamer_proto::trust::Trust;
+use gossamer_world::small_file::{self, Access, Durability};
 use gossamer_world::text_file;
 
 use crate::{Config, Error, Event};
@@ -101,14 +101,7 @@ pub fn keep(dir: &Path, kept: &FolderToken) -> Result<(), Error> {
 
 /// Replaces a file in a folder, durably. Only its owner can read it.
 pub(crate) fn replace(dir: &Path, name: &str, content: &[u8]) -> io::Result<()> {
-    let new = dir.join(format!("{name}.new"));
-    let mut file = fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
-    // A file left by an earlier attempt may have had other permissions.
-    file.set_permissions(fs::Permissions::from_mode(0o600))?;
-    file.write_all(content)?;
-    file.sync_all()?;
-    fs::rename(&new, dir.join(name))?;
-    fs::File::open(dir)?.sync_all()
+    small_file::replace_private(&dir.join(name), content, Access::Owner, Durability::New)
 }
 
 /// The token for a server: the one that the user gave, or else the saved one. The caller saves a given token once it is known to
@@ -154,6 +147,8 @@ pub fn no_token(is_insecure: bool) -> Trust {
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
     use gossamer_client::Kind;
     use gossamer_proto::v1::Access;
     use gossamer_world::random::Kernel;

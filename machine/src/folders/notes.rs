@@ -4,12 +4,13 @@
 //! It has a line for each folder, the latest start last. It is replaced as a whole, by one process at a time. A file
 //! that is damaged, or cannot be read or written, counts as an empty one.
 
-use std::fs::{self, File, OpenOptions};
-use std::io::{self, Read, Write};
-use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
+use std::fs::{self, File};
+use std::io::{self, Read};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use gossamer_world::small_file::{self, Access, Durability};
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 
@@ -118,17 +119,9 @@ fn replace(file: &Path, note: &Note) -> io::Result<()> {
     lines.retain(|(_, other)| other.folder != note.folder || other.machine != note.machine);
     forget(&mut lines, FOLDERS_MAX - 1);
     let text: String = lines.iter().map(|(line, _)| format!("{line}\n")).collect();
-    let new = file.with_extension(format!("{}.new", std::process::id()));
-    let write = || {
-        let mode = if is_for_all { 0o644 } else { 0o600 };
-        let mut written = OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(&new)?;
-        // Servers create files without permissions for others.
-        written.set_permissions(fs::Permissions::from_mode(mode))?;
-        written.write_all(format!("{FILE_HEADER}{text}{}\n", note.line()).as_bytes())?;
-        written.sync_all()?;
-        fs::rename(&new, file)
-    };
-    write().inspect_err(|_| _ = fs::remove_file(&new))
+    let content = format!("{FILE_HEADER}{text}{}\n", note.line());
+    let access = if is_for_all { Access::Mode(fs::Permissions::from_mode(0o644)) } else { Access::Owner };
+    small_file::replace_private(file, content.as_bytes(), access, Durability::OldOrNew)
 }
 
 /// Keeps at most `most` lines. Folders whose parent no longer exists, such as those of tests, are dropped first, then the oldest.

@@ -13,6 +13,7 @@ use std::time::Duration;
 use gossamer_client::endpoints::{Endpoint, Reach};
 use gossamer_client::programs::{Program, Request, Setup};
 use gossamer_world::World;
+use gossamer_world::small_file::Access;
 use tokio::process::Command;
 use tokio::time::timeout;
 
@@ -95,7 +96,7 @@ async fn resolves(host: &str) -> bool {
 fn save_bundle(setup: &Setup) -> Result<Option<String>, Failure> {
     let Some(bundle) = &setup.bundle else { return Ok(None) };
     let path = user_files::config_dir("gossamer")?.join(setup.bundle_name());
-    user_files::replace(&path, bundle)?;
+    user_files::replace(&path, bundle, Access::Owner)?;
     Ok(Some(path.display().to_string()))
 }
 

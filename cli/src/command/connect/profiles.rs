@@ -9,6 +9,7 @@ use std::{fs, io};
 use gossamer_client::programs::{Pairs, Setup};
 use gossamer_proto::hex;
 use gossamer_proto::typed::for_shell;
+use gossamer_world::small_file::Access;
 
 use super::aws_version::EndpointSource;
 use super::{in_a_shell, ini};
@@ -116,7 +117,7 @@ impl File {
     }
 
     fn save(&self) -> Result<(), Failure> {
-        user_files::replace(&self.path, &self.text)
+        user_files::replace(&self.path, &self.text, Access::Owner)
     }
 
     fn left_alone(&self, setup: &Setup, why: &str) -> Vec<String> {

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use gossamer_machine::{credentials, place};
 use gossamer_mount::{Config, MountPoint};
+use gossamer_world::small_file::Access;
 
 use crate::args::{Common, Mount};
 use crate::command::client_of;
@@ -134,7 +135,7 @@ impl Service {
         let Some(token) = access.trust.token().filter(|token| Some(token) != own.as_ref()) else {
             return Ok(None);
         };
-        user_files::replace(&self.key_file(), &format!("{token}\n"))?;
+        user_files::replace(&self.key_file(), &format!("{token}\n"), Access::Owner)?;
         Ok(Some(self.key_file()))
     }
 

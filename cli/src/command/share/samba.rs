@@ -9,6 +9,7 @@ use std::io::{self, IsTerminal};
 use std::path::Path;
 use std::process::Stdio;
 
+use gossamer_world::small_file::Access;
 use tokio::process::Command;
 
 use crate::args::{Share, secret};
@@ -158,8 +159,7 @@ fn read(file: &str) -> Result<String, Failure> {
 /// Replaces a file as a whole, with the mode of Samba's own.
 fn replace(file: &str, text: &str) -> Result<(), Failure> {
     let mode = fs::metadata(MAIN_FILE).map_err(|error| failed(MAIN_FILE.as_ref(), &error))?.permissions();
-    crate::user_files::replace(file.as_ref(), text)?;
-    fs::set_permissions(file, mode).map_err(|error| failed(file.as_ref(), &error))
+    crate::user_files::replace(file.as_ref(), text, Access::Mode(mode))
 }
 
 async fn output(program: &str, words: &[&str]) -> Result<String, Failure> {
