@@ -76,27 +76,24 @@ impl Interest {
         self == Interest::Changes || !name::is_folder(name)
     }
 
+    /// Whether the cluster can report this, as its latest answer has said. Mounts mark saves only if it can.
+    pub fn is_served(self, client: &Client) -> bool {
+        self == Interest::Changes || client.level() >= level::SAVES
+    }
+
     /// Fails unless the cluster can report this.
     pub async fn check(self, client: &Client) -> Result<(), AskError> {
-        if self == Interest::Changes || client.has_saves() {
+        if self.is_served(client) {
             return Ok(());
         }
         // Any answer of a node names the level, even a refusal.
         match Box::pin(client.last_index()).await {
-            _ if client.has_saves() => Ok(()),
+            _ if self.is_served(client) => Ok(()),
             Err(error) if client.level() == 0 && error.code().is_none() => Err(error),
             _ => Err(AskError::Failure {
                 doing: "report only saves".to_owned(),
                 failure: lacks_level(level::SAVES),
             }),
         }
-    }
-}
-
-impl Client {
-    /// Whether the cluster is at a level at which mounts mark saves, as its latest answer has said.
-    #[doc(hidden)]
-    pub fn has_saves(&self) -> bool {
-        self.level() >= level::SAVES
     }
 }

@@ -3,6 +3,7 @@
 use gossamer_proto::v1::{self, SaveState, mount_change::Kind};
 
 use super::{Edit, File, MountError, Session};
+use crate::saves::Interest;
 
 /// What a write says about its record, and about the one that it replaces.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -37,7 +38,7 @@ pub struct Marking(Session);
 impl Marking {
     /// Gives the writes of a session these marks.
     pub fn new(mut session: Session, marks: Marks) -> Marking {
-        if session.volume.client.has_saves() {
+        if Interest::Saves.is_served(&session.volume.client) {
             session.marks = marks;
         }
         Marking(session)

@@ -37,7 +37,6 @@ impl Qos {
 pub mod reason {
     #![allow(missing_docs, reason = "the names are those of the standard")]
     pub const SUCCESS: u8 = 0x00;
-    pub const WITH_WILL: u8 = 0x04;
     pub const NO_SUBSCRIPTION: u8 = 0x11;
     pub const UNSPECIFIED: u8 = 0x80;
     pub const MALFORMED: u8 = 0x81;

@@ -1,9 +1,10 @@
 //! Keys of people and programs, as `gossamer key` has them. The cluster decides who may change what.
 
 use gossamer_actions::rights::{TypedRights, date, scope};
+use gossamer_actions::text::name::shown;
 use gossamer_client::KeyInfo;
 use gossamer_proto::channel::Body;
-use gossamer_proto::rights::{EVERYTHING, Rights};
+use gossamer_proto::rights::Rights;
 use gossamer_proto::token::Token;
 use hyper::{Response, StatusCode};
 use serde::{Deserialize, Serialize};
@@ -55,7 +56,7 @@ impl KeyResponse {
     fn of(key: KeyInfo) -> Self {
         let with = |needed: Rights| {
             let scopes = key.grants.iter().filter(|(_, rights)| rights.has(needed)).map(|(scope, _)| scope);
-            scopes.map(|scope| if scope == EVERYTHING { "/".to_owned() } else { scope.clone() }).collect()
+            scopes.map(|scope| shown(scope).to_owned()).collect()
         };
         let (read, write, own) = (with(Rights::READ), with(Rights::WRITE), with(Rights::OWN));
         KeyResponse {
