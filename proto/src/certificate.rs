@@ -40,6 +40,7 @@ use self::files::Files;
 pub use self::leaves::Leaves;
 pub use self::pem::PemError;
 pub use self::root::{Root, Scope};
+pub use self::verifier::Distrust;
 use crate::listener::HandshakeTurns;
 
 /// Longest file that is read, in bytes. A certificate with those that have signed it takes some KiB, all public authorities 200.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::TryStreamExt;
-use gossamer_s3_client::{self as s3, Code, Listing, Method, Outage, Refusal, Request, StatusCode};
+use gossamer_s3_client::{self as s3, Code, Flaw, Listing, Method, Outage, Refusal, Request, StatusCode};
 use gossamer_world::alerts::one_line;
 use tokio::runtime::Handle;
 
@@ -162,10 +162,10 @@ fn explain_failure(file: &str, error: s3::Error) -> Error {
         s3::Error::Refused(refusal) => return explain_refusal(file, refusal),
         s3::Error::Unreachable(_, Outage::Silent(time)) => return Error::Silent(time.as_secs()),
         s3::Error::Unreachable(_, Outage::Broken(cause)) | s3::Error::Invalid(cause) => cause,
-        s3::Error::Certificate(_, why) if why.contains("SelfSigned") || why.contains("Issuer") => {
+        s3::Error::Certificate(_, Flaw::UnknownIssuer) => {
             "its certificate is not trusted; name it, or its authority, with --ca FILE".to_owned()
         }
-        s3::Error::Certificate(_, why) => why,
+        s3::Error::Certificate(_, Flaw::Other(why)) => why,
         s3::Error::TooLong(_) => "its answer is longer than any file of a backup".to_owned(),
         other => return Error::Target(other.to_string()),
     })

@@ -3,6 +3,9 @@
 use std::time::Duration;
 use std::{fmt, io};
 
+use gossamer_proto::certificate::Distrust;
+use rustls::CertificateError;
+
 use crate::{Endpoint, HeaderMap, StatusCode, xml};
 
 /// Why a request has failed.
@@ -13,7 +16,7 @@ pub enum Error {
     Unreachable(Endpoint, Outage),
     /// The store has not proved who it is.
     #[error("the certificate of {0} is not trusted: {1}")]
-    Certificate(Endpoint, String),
+    Certificate(Endpoint, Flaw),
     /// The store has answered with an error.
     #[error("{0}")]
     Refused(Refusal),
@@ -43,6 +46,27 @@ pub enum Outage {
     /// The connection has failed, for this cause.
     #[error("{0}")]
     Broken(String),
+}
+
+/// Why a certificate is not trusted.
+#[derive(Debug, thiserror::Error)]
+pub enum Flaw {
+    /// Trusting it, or its authority, would help.
+    #[error("it is self-signed, or its authority is unknown here")]
+    UnknownIssuer,
+    /// Anything else, such as its time or its host.
+    #[error("{0}")]
+    Other(String),
+}
+
+impl Flaw {
+    fn of(error: &CertificateError) -> Flaw {
+        let CertificateError::Other(why) = error else { return Flaw::Other(error.to_string()) };
+        match why.0.downcast_ref() {
+            Some(Distrust::SelfSigned(_) | Distrust::UnknownIssuer(_)) => Flaw::UnknownIssuer,
+            _ => Flaw::Other(why.to_string()),
+        }
+    }
 }
 
 macro_rules! codes {
@@ -123,14 +147,15 @@ impl Error {
 
     /// Keeps the innermost cause.
     pub(crate) fn of_transport(endpoint: &Endpoint, error: &reqwest::Error) -> Self {
-        let chain = std::iter::successors(Some(error as &dyn std::error::Error), |error| error.source());
-        let cause = chain.last().map(ToString::to_string).unwrap_or_default();
-        if let Some(why) = cause.strip_prefix("invalid peer certificate: ") {
-            Error::Certificate(endpoint.clone(), why.to_owned())
-        } else if error.is_connect() && cause.starts_with("received corrupt message") {
-            Error::Invalid(format!("{endpoint} does not speak TLS; its URL may begin with http://"))
-        } else {
-            Error::Unreachable(endpoint.clone(), Outage::Broken(cause))
+        let cause = find_innermost(error);
+        match cause.downcast_ref() {
+            Some(rustls::Error::InvalidCertificate(why)) => {
+                Error::Certificate(endpoint.clone(), Flaw::of(why))
+            }
+            Some(rustls::Error::InvalidMessage(_)) if error.is_connect() => {
+                Error::Invalid(format!("{endpoint} does not speak TLS; its URL may begin with http://"))
+            }
+            _ => Error::Unreachable(endpoint.clone(), Outage::Broken(cause.to_string())),
         }
     }
 }
@@ -161,6 +186,14 @@ impl fmt::Display for Refusal {
             "" => out.write_str(&name),
             message => write!(out, "{message} ({name})"),
         }
+    }
+}
+
+fn find_innermost<'a>(error: &'a (dyn std::error::Error + 'static)) -> &'a (dyn std::error::Error + 'static) {
+    // The `source` of an I/O error skips the error that it wraps.
+    match error.downcast_ref().and_then(io::Error::get_ref) {
+        Some(wrapped) => find_innermost(wrapped),
+        None => error.source().map_or(error, find_innermost),
     }
 }
 

@@ -28,7 +28,7 @@ pub mod xml;
 
 pub use download::{Download, Head};
 pub use endpoint::{Credentials, Endpoint, EndpointError};
-pub use error::{Code, Error, Outage, Refusal};
+pub use error::{Code, Error, Flaw, Outage, Refusal};
 pub use list::{Entry, EntryKind, Listing};
 pub use pace::{Pacer, Patience};
 pub use request::Request;

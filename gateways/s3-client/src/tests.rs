@@ -1,3 +1,4 @@
+use std::io::Write;
 use std::sync::{Arc, Once};
 use std::time::Duration;
 
@@ -176,4 +177,42 @@ fn endpoints() {
     ] {
         assert_eq!(Endpoint::parse(text).err(), Some(error));
     }
+}
+
+/// Each failure of TLS is told apart, and is not repeated.
+#[tokio::test]
+async fn failures_of_tls() {
+    let certify = || rcgen::generate_simple_self_signed(["elsewhere".to_owned()]).unwrap();
+    let shown = certify();
+    #[allow(deprecated, reason = "the rest of the program uses ring, too")]
+    let tls = rustls::ServerConfig::builder_with_provider(rustls::crypto::ring::default_provider().into())
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_no_client_auth()
+        .with_single_cert(
+            vec![shown.cert.der().clone()],
+            shown.signing_key.serialize_der().try_into().unwrap(),
+        )
+        .unwrap();
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let endpoint = Endpoint::parse(&format!("https://{}", listener.local_addr().unwrap())).unwrap().0;
+    let server = std::thread::spawn(move || {
+        for mut stream in listener.incoming().take(2).map(Result::unwrap) {
+            rustls::ServerConnection::new(tls.clone().into()).unwrap().complete_io(&mut stream).unwrap_err();
+        }
+        let mut plain = listener.accept().unwrap().0;
+        plain.write_all(answer(400, "", "").as_bytes()).unwrap();
+        plain
+    });
+    for (trusted, expected) in [
+        (&certify(), "its authority is unknown here"),
+        (&shown, "is for another host than 127.0.0.1"),
+        (&shown, "does not speak TLS"),
+    ] {
+        let config =
+            Config { trust: Trust::Pem(trusted.cert.pem().into()), ..Config::new(endpoint.clone(), None) };
+        let error = Store::new(config).await.unwrap().buckets().await.unwrap_err();
+        assert!(error.to_string().contains(expected) && !error.is_transient(), "{error}");
+    }
+    server.join().unwrap();
 }

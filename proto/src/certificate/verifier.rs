@@ -20,7 +20,8 @@ use super::x509::Fields;
 
 /// Why the certificate of a server is refused.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Distrust {
+#[allow(missing_docs, reason = "the messages describe the variants")]
+pub enum Distrust {
     #[error("its certificate is self-signed, and not trusted here; add it to the file of {0}")]
     SelfSigned(&'static str),
     #[error(
