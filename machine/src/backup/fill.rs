@@ -25,6 +25,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
+use super::job::read_file;
 use super::runner::{CancelOnDrop, Runner};
 use crate::{Error, credentials};
 
@@ -52,14 +53,6 @@ impl Filling {
     pub(super) fn remove(dir: &Path) -> io::Result<()> {
         fs::remove_file(dir.join(FILE))
             .or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
-    }
-
-    fn read(dir: &Path) -> io::Result<Option<Filling>> {
-        match fs::read(dir.join(FILE)) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            // The parser's own message might quote a secret.
-            read => serde_json::from_slice(&read?).map_err(|_| io::Error::other("it is damaged")),
-        }
     }
 }
 
@@ -107,9 +100,8 @@ impl Runner {
     }
 
     async fn try_fill(&self, node: &ServingNode) -> Result<(), Error> {
-        let (dir, of_file) = (self.dir.clone(), |error| Error::File(self.dir.join(FILE), error));
-        let Some(filling) = self.world.blocking.run(move || Filling::read(&dir)).await.map_err(of_file)?
-        else {
+        let path = self.dir.join(FILE);
+        let Some(filling) = self.world.blocking.run(move || read_file::<Filling>(path)).await? else {
             return Ok(());
         };
         let lost = self.read_chunks(node, filling).await?;
@@ -135,7 +127,8 @@ impl Runner {
             ),
         }
         let dir = self.dir.clone();
-        self.world.blocking.run(move || Filling::remove(&dir)).await.map_err(of_file)
+        let removed = self.world.blocking.run(move || Filling::remove(&dir)).await;
+        removed.map_err(|error| Error::File(self.dir.join(FILE), error))
     }
 
     async fn read_chunks(

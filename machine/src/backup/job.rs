@@ -53,7 +53,7 @@ fn usual_read_back() -> u8 {
 impl Job {
     /// Reads the job with this name in a data folder, if there is one.
     pub fn read(dir: &Path, name: &str) -> Result<Option<Job>, Error> {
-        if is_name(name) { read_file(dir, name) } else { Ok(None) }
+        if is_name(name) { read_file(dir.join(FOLDER).join(name)) } else { Ok(None) }
     }
 
     /// Returns the policy. Its interval is in the log, so that every machine knows when a backup is overdue.
@@ -98,7 +98,8 @@ impl Job {
 
     /// Returns the keys that stay of ended jobs with this name, the latest first.
     pub fn read_former_keys(dir: &Path, name: &str) -> Result<Vec<Key>, Error> {
-        let keys = if is_name(name) { read_file(dir, &format!("{name}.keys"))? } else { None };
+        let keys =
+            if is_name(name) { read_file(dir.join(FOLDER).join(format!("{name}.keys")))? } else { None };
         Ok(keys.unwrap_or_default())
     }
 
@@ -117,8 +118,7 @@ impl Job {
     }
 }
 
-fn read_file<T: DeserializeOwned>(dir: &Path, name: &str) -> Result<Option<T>, Error> {
-    let path = dir.join(FOLDER).join(name);
+pub(super) fn read_file<T: DeserializeOwned>(path: PathBuf) -> Result<Option<T>, Error> {
     // The parser's own message might quote a secret.
     let parse = |file: Vec<u8>| serde_json::from_slice(&file).map_err(|_| io::Error::other("it is damaged"));
     match fs::read(&path).and_then(parse) {
