@@ -16,7 +16,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
-use crate::exposure::Status;
+use crate::exposure::{self, Status};
 
 /// How often the machine's own addresses are checked.
 const ADDRESS_CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -172,8 +172,13 @@ impl NetworkWatcher {
             self.before.clear();
         }
         let found = found.queue_servers.iter().map(ToString::to_string);
-        let others = found.chain(told).chain(self.before.clone());
-        let known = merge_servers(&self.options.fixed, others, |addr| self.is_own(addr));
+        // The fixed servers followed by the others, without duplicates and without further addresses of this process's own queue server.
+        let mut known = self.options.fixed.clone();
+        for addr in found.chain(told).chain(self.before.clone()) {
+            if !known.contains(&addr) && !self.is_own(&addr) {
+                known.push(addr);
+            }
+        }
         let is_known =
             |(queues, at): &(Vec<String>, Instant)| *queues == known && at.elapsed() < ROUTE_CHECK_INTERVAL;
         if self.options.advertise.is_none() && !self.asked.as_ref().is_some_and(is_known) {
@@ -184,11 +189,7 @@ impl NetworkWatcher {
             publish_host(&self.host, self.own.map_or_else(|| OFFLINE_HOST.to_owned(), |own| own.to_string()));
         }
         self.remember(&known);
-        self.queues.send_if_modified(|before| {
-            let changed = *before != known;
-            *before = known;
-            changed
-        });
+        exposure::replace(&self.queues, known);
     }
 
     /// Remembers the known queue servers, including those that the user gave: the next start may be without them.
@@ -221,12 +222,10 @@ impl NetworkWatcher {
             }
         }))
         .await;
-        let (mut sources, mut is_whole) = (Vec::new(), true);
+        let is_whole = asked.iter().all(Option::is_some);
+        let mut sources = Vec::new();
         for (queue, source) in queues.iter().zip(asked) {
-            let Some(source) = source else {
-                is_whole = false;
-                continue;
-            };
+            let Some(source) = source else { continue };
             let to = queue.parse::<SocketAddr>().ok().map(|to| to.ip());
             if to.is_none() {
                 self.named.insert(queue.clone(), source);
@@ -238,21 +237,6 @@ impl NetworkWatcher {
         }
         (sources, is_whole)
     }
-}
-
-/// The fixed servers followed by the others, without duplicates and without further addresses of this process's own queue server.
-fn merge_servers(
-    fixed: &[String],
-    others: impl Iterator<Item = String>,
-    is_own: impl Fn(&str) -> bool,
-) -> Vec<String> {
-    let mut known = fixed.to_vec();
-    for addr in others {
-        if !known.contains(&addr) && !is_own(&addr) {
-            known.push(addr);
-        }
-    }
-    known
 }
 
 fn publish_host(host: &watch::Sender<String>, own: String) {

@@ -24,10 +24,9 @@ use gossamer_world::{Stream, World};
 use tokio::io::{AsyncWriteExt, ReadHalf, WriteHalf, copy, split};
 use tokio::time::timeout;
 
+use crate::exposure::Port;
 use crate::{Error, place};
 
-/// The usual port of MQTT.
-const PORT: u16 = 1883;
 /// How long a client may wait for a broker.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long one side may keep a connection that the other has ended.
@@ -35,7 +34,7 @@ const HALF_CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Binds the port for clients, by default on loopback.
 pub async fn bind(listen: Option<Listen>) -> Result<Bound, Error> {
-    let at = listen.unwrap_or_default().or(SocketAddr::new(Ipv4Addr::LOCALHOST.into(), PORT));
+    let at = listen.unwrap_or_default().or(SocketAddr::new(Ipv4Addr::LOCALHOST.into(), Port::Mqtt.usual()));
     // The brokers authenticate the clients.
     place::bind(&World::real(), at, &Trust::Insecure).await
 }

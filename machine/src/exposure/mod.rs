@@ -232,6 +232,6 @@ impl Changes {
 }
 
 /// Sends a value, unless the channel has it already.
-fn replace<T: PartialEq>(channel: &watch::Sender<T>, value: T) {
+pub(crate) fn replace<T: PartialEq>(channel: &watch::Sender<T>, value: T) {
     channel.send_if_modified(|known| std::mem::replace(known, value) != *known);
 }
