@@ -127,9 +127,8 @@ pub(crate) fn of_server(config: &Config, is_member: bool) -> Result<Option<Folde
         (Some(given), kept) => {
             // The file of the token may be lost, while the list of all tokens is still there.
             let token = members::latest(dir, given);
-            let is_kept = kept.as_ref().is_some_and(|kept| kept.token == token);
-            let founder = kept.is_some_and(|kept| kept.founder);
-            Ok(Some(FolderToken { token, founder, is_new: false, is_kept }))
+            let is_kept = kept.is_some_and(|kept| kept.token == token);
+            Ok(Some(FolderToken { token, founder: false, is_new: false, is_kept }))
         }
         (None, kept) => Ok(kept),
     }
