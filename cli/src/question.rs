@@ -25,12 +25,17 @@ pub(crate) async fn is_yes(question: &str) -> bool {
     matches!(answer.trim().to_ascii_lowercase().as_str(), "y" | "yes")
 }
 
+/// Asks on the terminal, and fails with the message `otherwise` unless the answer is yes.
+pub(crate) async fn require_yes(question: &str, otherwise: &str) -> Result<(), Failure> {
+    if is_yes(question).await { Ok(()) } else { Err(Failure::new(FAILED, otherwise)) }
+}
+
 /// Fails unless the user agrees to an action of a command that has `--yes`.
 pub(crate) async fn confirm(action: &str) -> Result<(), Failure> {
     if !can_be_asked() {
         return Err(Failure::new(USAGE, format!("without a terminal to ask on, add --yes to {action}")));
     }
-    if is_yes(action).await { Ok(()) } else { Err(Failure::new(FAILED, "nothing was changed")) }
+    require_yes(action, "nothing was changed").await
 }
 
 /// Asks on the terminal, without showing the answer. Without a terminal, reads the next line of standard input.

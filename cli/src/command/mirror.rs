@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::{bad_name, other_clusters, own_client, subscriptions};
 use crate::args::{self, Common, MirrorAction};
-use crate::failure::{FAILED, Failure, REFUSED, USAGE};
+use crate::failure::{Failure, REFUSED, USAGE};
 use crate::question;
 use crate::show::{self, tell};
 
@@ -80,10 +80,7 @@ async fn consent(target: &str, source: &str, is_empty: bool) -> Result<(), Failu
         return Err(usage(format!("{why}. Without a terminal to ask on, add --yes. Nothing was changed")));
     }
     tell!("gossamer: {why}.");
-    match question::is_yes("make it a mirror").await {
-        true => Ok(()),
-        false => Err(Failure::new(FAILED, "nothing was changed")),
-    }
+    question::require_yes("make it a mirror", "nothing was changed").await
 }
 
 /// The folder or bucket that a person means. A word without a slash could be either.

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::client_of;
 use crate::args::{Common, Recover};
-use crate::failure::{FAILED, Failure, REFUSED, USAGE};
+use crate::failure::{Failure, REFUSED, USAGE};
 use crate::whereabouts::{self, ClusterAccess};
 use crate::{question, show};
 
@@ -137,10 +137,7 @@ async fn confirm(left: &Left, names: &MachineNames) -> Result<(), Failure> {
     if !question::can_be_asked() {
         return Err(Failure::new(USAGE, format!("{meaning}. Nothing was done; --yes does it")));
     }
-    match question::is_yes(&format!("{meaning}. Recover the cluster")).await {
-        true => Ok(()),
-        false => Err(Failure::new(FAILED, "nothing was done")),
-    }
+    question::require_yes(&format!("{meaning}. Recover the cluster"), "nothing was done").await
 }
 
 fn goes_on(best: &Holding, names: &MachineNames) -> String {

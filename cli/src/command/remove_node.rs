@@ -161,10 +161,7 @@ async fn confirm(id: u64, now: u64, then: u64) -> Result<(), Failure> {
     if !question::can_be_asked() {
         return Err(Failure::new(USAGE, format!("{meaning}. Nothing was done; --yes removes it anyway")));
     }
-    match question::is_yes(&format!("{meaning}. Remove it")).await {
-        true => Ok(()),
-        false => Err(Failure::new(FAILED, "nothing was done")),
-    }
+    question::require_yes(&format!("{meaning}. Remove it"), "nothing was done").await
 }
 
 /// Explains what fewer voters mean.

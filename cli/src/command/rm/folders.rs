@@ -11,7 +11,7 @@ use super::{Removed, say};
 use crate::args::{Common, Rm};
 use crate::command::client;
 use crate::command::prefix::first_of;
-use crate::failure::{FAILED, Failure, USAGE, combine};
+use crate::failure::{Failure, USAGE, combine};
 use crate::failures::{self, say_failed};
 use crate::show::output::Output;
 use crate::show::progress::Bar;
@@ -95,10 +95,7 @@ async fn ask(plan: &Plan) -> Result<(), Failure> {
         let why = format!("{folder} has {sum}; without a terminal to ask on, add --yes to remove them");
         return Err(Failure::new(USAGE, why));
     }
-    match question::is_yes(&format!("remove {sum} in {folder}")).await {
-        true => Ok(()),
-        false => Err(Failure::new(FAILED, "nothing was removed")),
-    }
+    question::require_yes(&format!("remove {sum} in {folder}"), "nothing was removed").await
 }
 
 struct Printer<'a> {

@@ -6,7 +6,7 @@ use gossamer_sync::doubt::{Doubt, Kind};
 use gossamer_sync::{Direction, Pair, Plan};
 
 use crate::args::{Common, Sync};
-use crate::failure::{FAILED, Failure, USAGE};
+use crate::failure::{Failure, USAGE};
 use crate::question;
 use crate::show::{size, tell};
 
@@ -96,8 +96,5 @@ async fn must_be_yes(
         return Err(Failure::new(USAGE, why));
     }
     tell!("gossamer: {why}");
-    match question::is_yes(question).await {
-        true => Ok(()),
-        false => Err(Failure::new(FAILED, "nothing was changed")),
-    }
+    question::require_yes(question, "nothing was changed").await
 }
