@@ -56,8 +56,7 @@ async fn add(common: &Common, typed: &args::Mirror) -> Result<(), Failure> {
         let is_empty = own.list(&source, "", 1).await?.0.is_empty();
         consent(&format!("{cluster}:{target}"), &source, is_empty).await?;
     }
-    let id = own.add_mirror(&source, cluster, &target).await;
-    let id = id.map_err(|error| Failure::client(error.kind(), &error))?;
+    let id = own.add_mirror(&source, cluster, &target).await?;
     if common.json {
         return show::json(&NewMirror { id });
     }

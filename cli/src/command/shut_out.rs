@@ -47,8 +47,7 @@ impl Plan {
         let ClusterAccess { mut queues, trust } = whereabouts::cluster(common).await?;
         let token = trust.token().ok_or_else(|| Failure::new(REFUSED, "this cluster has no token"))?;
         let mut client = client_of(common, queues.clone(), trust)?;
-        let servers =
-            client.standalone_servers().await.map_err(|error| Failure::client(error.kind(), &error))?;
+        let servers = client.standalone_servers().await?;
         let (dropped, kept): (Vec<_>, Vec<_>) = servers.into_iter().partition(is_dropped);
         let described = client.describe().await.map_err(|error| Failure::client(error.kind(), &error))?;
         let reports = || described.nodes.iter().filter(|node| node.connected).flat_map(|node| &node.report);

@@ -24,8 +24,7 @@ pub(super) async fn run(common: &Common, action: QueueAction) -> Result<(), Fail
 }
 
 async fn list(common: &Common) -> Result<(), Failure> {
-    let servers = own_client(common).await?.standalone_servers().await;
-    let servers = servers.map_err(|error| Failure::client(error.kind(), &error))?;
+    let servers = own_client(common).await?.standalone_servers().await?;
     let mut rows = servers.into_iter().map(|server| Row {
         address: server.addr,
         connected: server.is_connected,

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use gossamer_actions::text::name::shown;
-use gossamer_client::{AskError, Subscription, Target};
+use gossamer_client::{Subscription, Target};
 use gossamer_proto::typed;
 use serde::Serialize;
 
@@ -45,7 +45,7 @@ pub(super) fn check_given(given: &str) -> Result<(), Failure> {
 
 /// Prints either the hooks or the mirrors.
 pub(super) async fn print(common: &Common, hooks: bool) -> Result<(), Failure> {
-    let all = of_kind(own_client(common).await?.subscriptions().await.map_err(failed)?, hooks);
+    let all = of_kind(own_client(common).await?.subscriptions().await?, hooks);
     if common.json {
         return all.iter().map(Row::of).try_for_each(|row| show::json(&row));
     }
@@ -60,7 +60,7 @@ pub(super) async fn print(common: &Common, hooks: bool) -> Result<(), Failure> {
 /// Ends the hooks or mirrors with these numbers. If one of the numbers is wrong, nothing is ended.
 pub(super) async fn end(common: &Common, hooks: bool, numbers: &[u64]) -> Result<(), Failure> {
     let client = own_client(common).await?;
-    let all = of_kind(client.subscriptions().await.map_err(failed)?, hooks);
+    let all = of_kind(client.subscriptions().await?, hooks);
     let what = if hooks { "hook" } else { "mirror" };
     let named = |number: &u64| {
         let found = all.iter().find(|one| one.number == *number);
@@ -71,7 +71,7 @@ pub(super) async fn end(common: &Common, hooks: bool, numbers: &[u64]) -> Result
     // A number that is given twice is ended once.
     let numbers: BTreeSet<u64> = numbers.iter().copied().collect();
     for one in numbers.iter().map(named).collect::<Result<Vec<_>, _>>()? {
-        client.unsubscribe(one).await.map_err(failed)?;
+        client.unsubscribe(one).await?;
     }
     Ok(())
 }
@@ -119,8 +119,4 @@ fn state(one: &Subscription) -> String {
         false => format!("{} behind", humantime::format_duration(lag)),
     };
     if one.problem.is_empty() { behind } else { format!("{behind}: {}", one.problem) }
-}
-
-fn failed(error: AskError) -> Failure {
-    Failure::client(error.kind(), &error)
 }

@@ -10,8 +10,8 @@ mod tool;
 
 use std::collections::BTreeMap;
 
+use gossamer_client::Client;
 use gossamer_client::endpoints::{Endpoints, Reach, Root, RootChange, Scope};
-use gossamer_client::{AskError, Client};
 use gossamer_proto::health::clocks;
 use gossamer_proto::hex;
 use gossamer_proto::v1::Description;
@@ -82,7 +82,7 @@ pub(super) async fn run(common: &Common, trust: Trust) -> Result<(), Failure> {
 }
 
 async fn with_roots(client: &Client) -> Result<Endpoints, Failure> {
-    let endpoints = client.endpoints().await.map_err(failed)?;
+    let endpoints = client.endpoints().await?;
     if !endpoints.roots.is_empty() {
         return Ok(endpoints);
     }
@@ -108,7 +108,7 @@ async fn change(common: &Common, client: &Client, action: TrustAction) -> Result
         TrustAction::Keep => (RootChange::Keep, "The present roots stay"),
     };
     with_roots(client).await?;
-    client.change_roots(change).await.map_err(failed)?;
+    client.change_roots(change).await?;
     tokio::time::sleep(SPREAD_TIME).await;
     describe(common, &with_roots(client).await?.roots)?;
     tell!("{next}");
@@ -166,8 +166,4 @@ fn warn_of_clock(description: &Description) {
             size::minute(there)
         );
     }
-}
-
-fn failed(error: AskError) -> Failure {
-    Failure::client(error.kind(), &error)
 }
