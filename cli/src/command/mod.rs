@@ -163,18 +163,11 @@ fn is_server(command: &Command) -> bool {
 
 /// Whether the command creates data folders, and no files that the user may want to share.
 fn creates_data_folders(command: &Command) -> bool {
-    use Command::{Demo, Dev, Node, Queue, Server, Up};
-    let is_drip = matches!(command, Command::Drip(Drip { action: DripAction::Serve(_) }));
-    is_drip
-        || matches!(
-            command,
-            Up(_)
-                | Server(_)
-                | Queue(args::Queue { action: None, .. })
-                | Node(args::Node { action: None, .. })
-                | Dev(_)
-                | Demo { .. }
-        )
+    match command {
+        Command::Up(_) | Command::Demo { .. } => true,
+        Command::Mount(_) | Command::Relay(_) => false,
+        other => is_server(other),
+    }
 }
 
 /// A token that SIGTERM cancels. A command that is blocked by a full output pipe does not notice, so the process exits
@@ -289,7 +282,7 @@ async fn run_client(mut common: Common, mut command: Command) -> Result<(), Fail
 /// A client for the cluster that the command's names are in.
 async fn client(common: &Common) -> Result<Client, Failure> {
     match &common.cluster {
-        Some(cluster) => other_clusters::client(common, cluster).await,
+        Some(cluster) => Ok(other_clusters::place(common, Some(cluster)).await?.client),
         None => own_client(common).await,
     }
 }
@@ -311,10 +304,13 @@ fn credential(trust: &Trust) -> Result<gossamer_client::Token, Failure> {
 
 /// A client for these queue servers.
 fn client_of(common: &Common, queues: Vec<String>, trust: Trust) -> Result<Client, Failure> {
-    let progress = Arc::new(WaitReporter::new(common.quiet));
-    let config = Config { trust, own_threads: true, ..Config::new(World::real(), queues) };
-    let config = Config { patience: common.timeout, progress, ..config };
+    let config = Config { trust, ..client_config(common, queues) };
     Client::new(config).map_err(|error| wrong_cluster::refused(&common.given_queues(), error).into())
+}
+
+fn client_config(common: &Common, queues: Vec<String>) -> Config {
+    let progress = Arc::new(WaitReporter::new(common.quiet));
+    Config { patience: common.timeout, progress, own_threads: true, ..Config::new(World::real(), queues) }
 }
 
 /// A client for the topics of the cluster.

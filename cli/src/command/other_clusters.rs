@@ -5,16 +5,13 @@
 //! character. New names are the exception: a file meant for another cluster must not silently stay in this one.
 
 use std::path::PathBuf;
-use std::sync::Arc;
 
 use gossamer_client::{Client, Neighbours};
 use gossamer_proto::token;
-use gossamer_world::World;
 
-use super::{own_client, put};
+use super::{client_config, own_client, put};
 use crate::args::{Command, Common, History};
 use crate::failure::{Failure, NOT_FOUND, REFUSED, USAGE};
-use crate::show::progress::WaitReporter;
 
 /// Where files go when the target is only a cluster, as in `beta:`.
 pub(super) const DEFAULT_FOLDER: &str = "files/";
@@ -140,13 +137,6 @@ pub(super) async fn place(common: &Common, cluster: Option<&str>) -> Result<Name
     Ok(NamedClient { client, cluster: name })
 }
 
-/// A client for the cluster with this name, which may be this one.
-pub(super) async fn client(common: &Common, name: &str) -> Result<Client, Failure> {
-    let own = own_client(common).await?;
-    let known = known(&own).await?;
-    in_cluster(common, own, &known, name)
-}
-
 pub(super) async fn known(own: &Client) -> Result<Neighbours, Failure> {
     own.neighbours().await.map_err(|error| Failure::client(error.kind(), &error))
 }
@@ -160,10 +150,7 @@ pub(super) fn in_cluster(
     match known.get(name) {
         Some(cluster) if known.is_own(cluster) => Ok(own),
         Some(cluster) => {
-            let progress = Arc::new(WaitReporter::new(common.quiet));
-            let like = gossamer_client::Config::new(World::real(), Vec::new());
-            let like =
-                gossamer_client::Config { patience: common.timeout, progress, own_threads: true, ..like };
+            let like = client_config(common, Vec::new());
             cluster.client(like).map_err(|error| Failure::new(NOT_FOUND, format!("cluster {name}: {error}")))
         }
         None => Err(Failure::new(NOT_FOUND, unknown(known, name))),

@@ -89,12 +89,10 @@ fn check(left: &Left, names: &MachineNames, named: &[String]) -> Result<(), Fail
         if let Err(error @ MachineNameError::Ambiguous { .. }) = names.find(name) {
             return Err(Failure::new(USAGE, error));
         }
-        if left.nodes.iter().any(|node| is_meant(name, node.node, Some(&node.addr)))
-            && !left.lost.iter().any(|lost| is_meant(name, lost.node, lost.addr.as_deref()))
-        {
-            return Err(Failure::new(REFUSED, format!("{name} is not lost: it answers")));
-        }
         if !left.lost.iter().any(|lost| is_meant(name, lost.node, lost.addr.as_deref())) {
+            if left.nodes.iter().any(|node| is_meant(name, node.node, Some(&node.addr))) {
+                return Err(Failure::new(REFUSED, format!("{name} is not lost: it answers")));
+            }
             let all: Vec<String> = left.lost.iter().map(|lost| describe_lost(lost, names)).collect();
             let why = format!("no voting machine {name} is silent; these are: {}", all.join(", "));
             return Err(Failure::new(USAGE, why));

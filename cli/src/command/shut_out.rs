@@ -161,7 +161,7 @@ fn credentials(token: &Token) -> Credentials {
     credentials
 }
 
-async fn probe(servers: &[String], credentials: Credentials) -> Vec<Result<(), ConnectError>> {
+pub(super) async fn probe(servers: &[String], credentials: Credentials) -> Vec<Result<(), ConnectError>> {
     let channels = Channels::new(&World::real(), Trust::Cluster(credentials));
     join_all(servers.iter().map(|addr| channels.probe(addr))).await
 }

@@ -3,12 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use gossamer_client::{AskError, Client, Kind, StandaloneServer};
 use gossamer_machine::{credentials, folders, place};
-use gossamer_proto::channel::Channels;
 use gossamer_proto::token::Token;
-use gossamer_proto::trust::Trust;
 use gossamer_world::World;
 
 use super::{client_of, shut_out};
@@ -124,8 +121,7 @@ pub(super) async fn confirm(
 
 /// Whether any queue server lets this token in.
 async fn is_accepted(queues: &[String], token: &Token) -> bool {
-    let channels = Channels::new(&World::real(), Trust::Cluster(token.clone().into()));
-    join_all(queues.iter().map(|queue| channels.probe(queue))).await.iter().any(Result::is_ok)
+    shut_out::probe(queues, token.clone().into()).await.iter().any(Result::is_ok)
 }
 
 #[cfg(test)]

@@ -36,7 +36,7 @@ pub(super) fn lines(status: &Status, exact: bool) -> Vec<String> {
     lines.splice(1..1, waiting);
     // What is wrong matters more than where the cluster is.
     let room = (concern_lines + 1).saturating_sub(lines.len());
-    lines.extend(status.endpoints.lines().iter().take(room).map(|line| cut(line, COLUMNS)));
+    lines.extend(status.endpoints.lines(&status.names).iter().take(room).map(|line| cut(line, COLUMNS)));
     lines.extend(facts.iter().map(|line| cut_words(line, COLUMNS)));
     lines
 }

@@ -13,27 +13,22 @@ pub(super) struct Reached {
     mqtt: Option<String>,
     /// The node that answers to the cluster's names and floating address.
     owner: Option<u64>,
-    #[serde(skip)]
-    owner_in_words: String,
 }
 
 impl Reached {
     pub(super) fn of(description: &Description) -> Reached {
-        let (endpoints, owner) =
-            (Endpoints::of(description), address_owner(description).map(|report| report.id));
+        let endpoints = Endpoints::of(description);
         Reached {
             page: endpoints.for_browsers().map(Endpoint::url),
             s3: endpoints.s3.first().map(Endpoint::url),
             mqtt: endpoints.mqtt.first().map(Endpoint::mqtt_url),
-            owner,
-            owner_in_words: owner
-                .map(|id| format!(", served by {}", MachineNames::of(description).node(id)))
-                .unwrap_or_default(),
+            owner: address_owner(description).map(|report| report.id),
         }
     }
 
-    pub(super) fn lines(&self) -> Vec<String> {
-        let page = self.page.as_ref().map(|url| format!("  page      {url}{}", self.owner_in_words));
+    pub(super) fn lines(&self, names: &MachineNames) -> Vec<String> {
+        let owner = self.owner.map(|id| format!(", served by {}", names.node(id))).unwrap_or_default();
+        let page = self.page.as_ref().map(|url| format!("  page      {url}{owner}"));
         let others = [("S3", &self.s3), ("MQTT", &self.mqtt)]
             .map(|(name, url)| url.as_ref().map(|url| format!("  {name:<10}{url}")));
         page.into_iter().chain(others.into_iter().flatten()).collect()
