@@ -73,7 +73,8 @@ pub(super) async fn run(common: &Common, ping: Ping) -> Result<(), Failure> {
     if common.json {
         show::json(&shown(&pinged, ping.max_hops, total_ms))?;
     } else {
-        draw(&pinged)?;
+        // Each cluster is drawn with its nodes, below the one that passed the ping on.
+        branch(&pinged, &pinged.clusters, "", "")?;
     }
     end(&pinged, &ping)
 }
@@ -116,11 +117,6 @@ fn cluster(pong: &ClusterPong) -> PingedCluster<'_> {
 
 fn ms(us: u64) -> f64 {
     us as f64 / 1000.0
-}
-
-/// Draws each cluster, with its nodes, below the one that passed the ping on.
-fn draw(pinged: &Pinged) -> Result<(), Failure> {
-    branch(pinged, &pinged.clusters, "", "")
 }
 
 /// Draws the first cluster and, below it, those later in the list that it passed the ping to. What other clusters

@@ -6,26 +6,15 @@ use anstream::{AutoStream, ColorChoice};
 
 use super::escape::escaped;
 
-/// What a colour stands for.
+/// What a colour stands for. The values are the ANSI codes for green, yellow and red.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Tone {
     /// All is well.
-    Good,
+    Good = 32,
     /// Something needs attention.
-    Warning,
+    Warning = 33,
     /// Something is broken.
-    Bad,
-}
-
-impl Tone {
-    /// The ANSI code for green, yellow or red.
-    fn code(self) -> u8 {
-        match self {
-            Tone::Good => 32,
-            Tone::Warning => 33,
-            Tone::Bad => 31,
-        }
-    }
+    Bad = 31,
 }
 
 /// The text in colour, if standard output should have colours. It is printed with [`safe_line`](super::safe_line).
@@ -33,7 +22,7 @@ pub(crate) fn paint(text: &str, tone: Tone) -> String {
     let text = escaped(text);
     match AutoStream::choice(&io::stdout()) {
         ColorChoice::Never => text.into_owned(),
-        _ => format!("\x1b[1;{}m{text}\x1b[0m", tone.code()),
+        _ => format!("\x1b[1;{}m{text}\x1b[0m", tone as u8),
     }
 }
 

@@ -27,10 +27,8 @@ pub(super) async fn run(
         return Err(usage("--if-absent and --if-version are for one file".to_owned()));
     }
     let copier = Copier::new(common, &put.tree.choice)?;
-    let mut places = Vec::new();
-    for path in paths {
-        places.push(place(path, to, put.tree.recursive)?);
-    }
+    let places = paths.iter().map(|path| place(path, to, put.tree.recursive));
+    let places = places.collect::<Result<Vec<_>, _>>()?;
     let client = client(common).await?;
     let _looking = Bar::looking(common.quiet);
     let (client, options) = (&client, &copier.options);
@@ -100,10 +98,7 @@ enum PathKind {
 
 fn place(path: &Path, to: Option<&str>, recursive: bool) -> Result<PathKind, Failure> {
     let shown = path.display();
-    let folder = match to {
-        None => format!("{DEFAULT_BUCKET}/"),
-        Some(to) => to.to_owned(),
-    };
+    let folder = to.map_or_else(|| format!("{DEFAULT_BUCKET}/"), str::to_owned);
     let metadata = match std::fs::metadata(path) {
         Ok(metadata) => metadata,
         Err(_) if is_standard_input(path) => return Err(nameless()),
