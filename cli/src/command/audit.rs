@@ -56,7 +56,7 @@ pub(super) async fn run(common: &Common, part: Part) -> Result<(), Failure> {
         };
         return each_public(&client, print).await.and(printed);
     }
-    let changes = client.noted_changes().await.map_err(|error| Failure::client(error.kind(), &error))?;
+    let changes = client.noted_changes().await?;
     print(common, &changes.into_iter().map(Row::of).collect::<Vec<_>>())?;
     let (mut rows, mut left_out) = (Vec::new(), 0);
     match each_public(

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gossamer_client::{AskError, Client, DrainProgress};
+use gossamer_client::{Client, DrainProgress};
 use gossamer_proto::health::connected_reports;
 use gossamer_proto::limits::{CLIENT_PATIENCE, RPC};
 use gossamer_proto::setting::Setting;
@@ -72,7 +72,7 @@ pub(super) async fn confirm_removal(client: &Client, id: u64) -> Result<(), Fail
 pub(super) async fn drain(common: &Common, DrainNode { node, cancel }: DrainNode) -> Result<(), Failure> {
     let (id, client) = (nodes::id_of(common, &node).await?, client(common).await?);
     if cancel {
-        client.cancel_drain(id).await.map_err(failed)?;
+        client.cancel_drain(id).await?;
     } else {
         drain_and_wait(common, &client, id).await?;
     }
@@ -86,10 +86,10 @@ pub(super) async fn drain(common: &Common, DrainNode { node, cancel }: DrainNode
 }
 
 async fn drain_and_wait(common: &Common, client: &Client, id: u64) -> Result<(), Failure> {
-    let drain = client.drain_node(id).await.map_err(failed)?;
+    let drain = client.drain_node(id).await?;
     let (mut heard, mut told, mut before) = (Instant::now(), Instant::now(), None);
     loop {
-        match client.drain_progress(drain).await.map_err(failed)? {
+        match client.drain_progress(drain).await? {
             DrainProgress::Done => return Ok(()),
             DrainProgress::Cancelled => {
                 return Err(Failure::new(FAILED, format!("draining node {id} was cancelled")));
@@ -120,8 +120,4 @@ async fn drain_and_wait(common: &Common, client: &Client, id: u64) -> Result<(),
         }
         sleep(POLL_INTERVAL).await;
     }
-}
-
-fn failed(error: AskError) -> Failure {
-    Failure::client(error.kind(), &error)
 }

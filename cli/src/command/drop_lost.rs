@@ -43,8 +43,7 @@ impl From<ListedVersion> for Lost {
 
 pub(super) async fn run(common: &Common, args: &Verify) -> Result<(), Failure> {
     let client = client(common).await?;
-    let lost = client.lost().await.map_err(|error| Failure::client(error.kind(), &error))?;
-    let lost: Vec<Lost> = lost.into_iter().map(Lost::from).collect();
+    let lost: Vec<Lost> = client.lost().await?.into_iter().map(Lost::from).collect();
     if lost.is_empty() {
         tell!("Nothing is known to be lost. `gossamer verify` looks for damage.");
         return Ok(());
@@ -62,9 +61,7 @@ pub(super) async fn run(common: &Common, args: &Verify) -> Result<(), Failure> {
     // Old records go first. Dropping a current S3 version would make the next one current, under another version.
     for Lost { name, version, .. } in lost.iter().rev() {
         match client.drop_lost(name, *version).await {
-            Err(error) if error.kind() != Kind::NotFound => {
-                return Err(Failure::client(error.kind(), &error));
-            }
+            Err(error) if error.kind() != Kind::NotFound => return Err(error.into()),
             _ => {}
         }
     }

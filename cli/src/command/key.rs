@@ -54,7 +54,7 @@ pub(super) async fn run(common: &Common, action: KeyAction) -> Result<(), Failur
         KeyAction::Add { name, grants, until, login } => {
             add(common, &name, &grants, until.as_deref(), &login).await
         }
-        KeyAction::Ls => print(common, own_client(common).await?.keys_with_gone().await.map_err(failed)?),
+        KeyAction::Ls => print(common, own_client(common).await?.keys_with_gone().await?),
         KeyAction::Grant { name, grants, revoke } => {
             let revoked: Vec<String> = revoke.iter().map(|given| scope(given)).collect::<Result<_, _>>()?;
             let grants = rights(&grants)?;
@@ -68,8 +68,8 @@ pub(super) async fn run(common: &Common, action: KeyAction) -> Result<(), Failur
                 return Err(usage("guests cannot own anything: no key can be made for a single one of them"));
             }
             let client = own_client(common).await?;
-            client.grant_key(&name, &grants, &revoked).await.map_err(failed)?;
-            let mut keys = client.keys().await.map_err(failed)?;
+            client.grant_key(&name, &grants, &revoked).await?;
+            let mut keys = client.keys().await?;
             keys.retain(|key| key.name == name);
             for (scope, rights) in keys.iter().flat_map(|key| &key.grants) {
                 let is_wanted = grants.iter().any(|(granted, _)| granted == scope);
@@ -115,7 +115,7 @@ fn end_failed(error: AskError, is_own: bool) -> Failure {
             let text = format!("{doing}: most likely it has ended: {why}. {next} (last attempt: {last})");
             Failure::client(error.kind(), text)
         }
-        _ => failed(error),
+        _ => error.into(),
     }
 }
 
@@ -157,7 +157,7 @@ async fn add(
         None => until_ms,
     };
     let known = login.as_ref().map_or(("", ""), |(id, secret)| (*id, secret.as_str()));
-    client.add_login(&key, known, &grants, until_ms).await.map_err(failed)?;
+    client.add_login(&key, known, &grants, until_ms).await?;
     // The key is shown before anything else is waited for, because only this process has it.
     if common.json {
         let until = until_ms.map(size::time);
@@ -182,7 +182,7 @@ pub(super) async fn inherited(
     maker: &str,
     wanted_ms: Option<u64>,
 ) -> Result<Option<u64>, Failure> {
-    let keys = client.keys().await.map_err(failed)?;
+    let keys = client.keys().await?;
     match keys.iter().find(|key| key.name == maker).and_then(|key| key.until_ms) {
         Some(limit) if wanted_ms.is_none_or(|wanted| wanted > limit) => {
             tell!("The new key ends at {}, as the key {maker} does.", size::minute(limit));
@@ -288,10 +288,6 @@ fn check_count(count: usize) -> Result<(), Failure> {
         return Ok(());
     }
     Err(usage(format!("{count} folders; at most {GRANTS_AT_ONCE} at once, more with `gossamer key grant`")))
-}
-
-pub(super) fn failed(error: AskError) -> Failure {
-    Failure::client(error.kind(), &error)
 }
 
 fn usage(why: impl std::fmt::Display) -> Failure {

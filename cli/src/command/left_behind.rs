@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use gossamer_client::{AskError, Client, Kind, LastingEffect, Target, best_informed};
+use gossamer_client::{Client, Kind, LastingEffect, Target, best_informed};
 use gossamer_proto::machine_names::MachineNames;
 use gossamer_proto::rights::{EVERYTHING, Rights};
 use gossamer_proto::setting::TextSetting;
@@ -38,10 +38,10 @@ impl Report {
         own: Option<&str>,
         ended: &str,
     ) -> Result<(), Failure> {
-        let keys = client.keys().await.map_err(failed)?;
+        let keys = client.keys().await?;
         let changes = match client.noted_changes().await {
             Err(error) if error.kind() == Kind::Refused => Vec::new(),
-            changes => changes.map_err(failed)?,
+            changes => changes?,
         };
         let valid: BTreeSet<&str> = keys.iter().map(|key| key.name.as_str()).collect();
         let gives = |change: &NotedChange| match kind(change) {
@@ -95,7 +95,7 @@ impl Report {
         });
         self.add("Members get every new token. Remove those that are not yours with `gossamer node remove --stolen`:", machines.collect());
 
-        let changes = client.noted_changes().await.map_err(failed)?;
+        let changes = client.noted_changes().await?;
         let mut periods = changes.split(|change| matches!(kind(change), Some(command::Kind::ChangeToken(_))));
         let recent: Vec<Row> =
             periods.by_ref().take(replacements + 1).flatten().cloned().map(Row::of).collect();
@@ -127,7 +127,7 @@ impl Report {
 /// The secrets in the catalogue, other than the token.
 async fn secrets(client: &Client) -> Result<Vec<String>, Failure> {
     let mut secrets = Vec::new();
-    if !client.roots().await.map_err(failed)?.is_empty() {
+    if !client.roots().await?.is_empty() {
         secrets.push("the keys of the cluster's certificate authorities: `gossamer trust new`".to_owned());
     }
     for setting in client.settings().await.map_err(|error| Failure::client(error.kind(), &error))? {
@@ -140,7 +140,7 @@ async fn secrets(client: &Client) -> Result<Vec<String>, Failure> {
             _ => {}
         }
     }
-    for key in client.keys().await.map_err(failed)? {
+    for key in client.keys().await? {
         secrets.extend(key.id.map(|id| format!("the secret of the key {} (S3 id {id})", key.name)));
     }
     for name in client.keys_with_password().await? {
@@ -157,7 +157,7 @@ async fn secrets(client: &Client) -> Result<Vec<String>, Failure> {
             child.id
         ));
     }
-    for subscription in client.subscriptions().await.map_err(failed)? {
+    for subscription in client.subscriptions().await? {
         if let Target::Hook { url } = subscription.target {
             secrets.push(format!("the secret of hook {} to {url}", subscription.number));
         }
@@ -185,8 +185,4 @@ async fn effects(
 
 fn kind(change: &NotedChange) -> Option<&command::Kind> {
     change.command.as_ref()?.kind.as_ref()
-}
-
-fn failed(error: AskError) -> Failure {
-    Failure::client(error.kind(), &error)
 }

@@ -10,7 +10,7 @@ use gossamer_proto::name::is_folder;
 use gossamer_world::World;
 use serde::Serialize;
 
-use super::key::{failed, inherited};
+use super::key::inherited;
 use super::{client_of, credential, full_entry};
 use crate::args::{self, Common};
 use crate::failure::{Failure, NOT_FOUND, REFUSED, USAGE};
@@ -40,7 +40,7 @@ pub(super) async fn run(common: &Common, args: args::Link) -> Result<(), Failure
         None => wanted_ms,
     };
     let key = link.key(&token).map_err(|error| Failure::new(USAGE, error))?;
-    client.add_key(&key, &[link.grant()], Some(until_ms)).await.map_err(failed)?;
+    client.add_key(&key, &[link.grant()], Some(until_ms)).await?;
     whereabouts::until_accepted(&queues, &key).await;
 
     let Link { name, key_name, .. } = &link;
@@ -73,7 +73,7 @@ fn end_ms(args: &args::Link) -> Result<u64, Failure> {
 
 /// Where a browser reaches the page, without a final slash. Links also work where nobody can sign in.
 async fn page_address(client: &Client) -> Result<String, Failure> {
-    let endpoints = client.endpoints().await.map_err(failed)?;
+    let endpoints = client.endpoints().await?;
     if let Some(url) = endpoints.public_url.clone().or_else(|| endpoints.for_browsers().map(Endpoint::url)) {
         return Ok(url.trim_end_matches('/').to_owned());
     }
@@ -94,10 +94,8 @@ async fn existing(client: &Client, given: &str, entry: String) -> Result<String,
         true => Failure::new(NOT_FOUND, format!("there is no folder {entry}")),
         false => match client.stat_object(&entry).await {
             Ok(_) => return Ok(entry),
-            Err(error) if matches!(error.kind(), Kind::NotFound | Kind::Refused) => {
-                Failure::client(error.kind(), &error)
-            }
-            Err(error) => return Err(Failure::client(error.kind(), &error)),
+            Err(error) if matches!(error.kind(), Kind::NotFound | Kind::Refused) => error.into(),
+            Err(error) => return Err(error.into()),
         },
     };
     let folder = as_folder(given);
