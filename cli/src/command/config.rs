@@ -67,16 +67,8 @@ async fn set(common: &Common, key: &str, value: &str, yes: bool) -> Result<(), F
         _ => {}
     }
     client.configure(key, number).await.map_err(failed)?;
-    if common.json {
-        show::json(&Row::of(SettingInfo {
-            key: key.to_owned(),
-            value: number,
-            text: String::new(),
-            is_set: true,
-        }))
-    } else {
-        show::line(&format!("{key} {}", shown(setting, number)))
-    }
+    let info = SettingInfo { key: key.to_owned(), value: number, text: String::new(), is_set: true };
+    print_changed(common, &Row::of(info))
 }
 
 async fn set_text(common: &Common, setting: TextSetting, value: &str) -> Result<(), Failure> {
@@ -97,7 +89,7 @@ async fn set_text(common: &Common, setting: TextSetting, value: &str) -> Result<
     }
     let (key, is_set) = (setting.key().to_owned(), !text.is_empty());
     let row = Row::of(SettingInfo { key, value: 0, text: without_password(&text), is_set });
-    if common.json { show::json(&row) } else { show::line(&format!("{} {}", row.key, row.value)) }
+    print_changed(common, &row)
 }
 
 async fn set_level(common: &Common, value: &str) -> Result<(), Failure> {
@@ -111,7 +103,11 @@ async fn set_level(common: &Common, value: &str) -> Result<(), Failure> {
         is_default: wish == Wish::default(),
         explanation: "when the cluster may rise to the level of newer programs",
     };
-    if common.json { show::json(&row) } else { show::line(&format!("{} {}", row.key, row.value)) }
+    print_changed(common, &row)
+}
+
+fn print_changed(common: &Common, row: &Row) -> Result<(), Failure> {
+    if common.json { show::json(row) } else { show::line(&format!("{} {}", row.key, row.value)) }
 }
 
 async fn read(common: &Common) -> Result<Vec<Row>, Failure> {

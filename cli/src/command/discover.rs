@@ -3,6 +3,7 @@
 use gossamer_discovery::{self as discovery, Found};
 use gossamer_machine::{credentials, place};
 use gossamer_proto::hex;
+use gossamer_proto::token::Token;
 use gossamer_world::World;
 use serde::Serialize;
 use tokio::sync::mpsc;
@@ -61,11 +62,7 @@ pub(super) async fn run(common: &Common, discover: Discover) -> Result<(), Failu
     stop.cancel();
     // Discovery ends at once. If it panicked, what it found is printed all the same.
     let _ = running.await;
-    if common.json {
-        print_json(&found, token.as_ref())?;
-    } else {
-        print(&found, token.as_ref())?;
-    }
+    print(common, &found, token.as_ref())?;
     match token {
         Some(token) if found.queue_servers.is_empty() && !found.foreign.is_empty() => {
             let heard = gossamer_discovery::clusters(&found.foreign).into_iter();
@@ -85,22 +82,18 @@ pub(super) async fn run(common: &Common, discover: Discover) -> Result<(), Failu
     }
 }
 
-fn print(found: &Found, token: Option<&gossamer_proto::token::Token>) -> Result<(), Failure> {
+fn print(common: &Common, found: &Found, token: Option<&Token>) -> Result<(), Failure> {
+    let print =
+        |server: Server<'_>, line: String| if common.json { show::json(&server) } else { show::line(&line) };
+    let (cluster, id) = token.map_or(("", &[0; 16]), |token| (token.name(), token.cluster()));
     for addr in &found.queue_servers {
-        let name = token.map_or("", |token| token.name());
-        show::line(&format!("cluster {name} at {addr}  (proven)"))?;
-    }
-    found.foreign.iter().try_for_each(|heard| show::line(&format!("{heard}  (not proven)")))
-}
-
-fn print_json(found: &Found, token: Option<&gossamer_proto::token::Token>) -> Result<(), Failure> {
-    for addr in &found.queue_servers {
-        let (cluster, id) = token.map_or(("", &[0; 16]), |token| (token.name(), token.cluster()));
-        show::json(&Server { addr: addr.to_string(), proven: true, cluster, cluster_id: hex(id) })?;
+        let server = Server { addr: addr.to_string(), proven: true, cluster, cluster_id: hex(id) };
+        print(server, format!("cluster {cluster} at {addr}  (proven)"))?;
     }
     for heard in &found.foreign {
         let (addr, cluster_id) = (heard.queue_server.to_string(), hex(&heard.cluster));
-        show::json(&Server { addr, proven: false, cluster: &heard.name, cluster_id })?;
+        let server = Server { addr, proven: false, cluster: &heard.name, cluster_id };
+        print(server, format!("{heard}  (not proven)"))?;
     }
     Ok(())
 }

@@ -61,7 +61,7 @@ fn split(get: &Get) -> Result<(&[String], Option<PathBuf>), Failure> {
 }
 
 /// Whether a path is meant as a folder, or is one.
-fn is_folder(path: &Path) -> bool {
+pub(super) fn is_folder(path: &Path) -> bool {
     path.as_os_str().as_encoded_bytes().ends_with(b"/") || path.is_dir()
 }
 

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use gossamer_client::Info;
+use gossamer_client::folders::last_part;
 use gossamer_proto::v1::FileRecord;
 use gossamer_sync::{Entry, Failures, Options, Pair, Plan, survey, there};
 use gossamer_world::World;
@@ -16,6 +17,7 @@ use super::opened::Opened;
 use super::origin::Files;
 use super::selection::{Scope, Selection};
 use crate::args::{BackupGet, Common};
+use crate::command::get::is_folder;
 use crate::command::rescue::is_within;
 use crate::copier::{self, Copier};
 use crate::failure::{Failure, USAGE};
@@ -115,12 +117,7 @@ fn list_entries(
 
 /// Returns the folder into which a single file is written, and its name there.
 fn place_of_file(name: &str, out: &Path) -> Result<(Pair, String), Failure> {
-    let is_folder = out.is_dir() || out.as_os_str().as_encoded_bytes().ends_with(b"/");
-    let path = here::absolute(if is_folder {
-        out.join(name.rsplit('/').next().unwrap_or(name))
-    } else {
-        out.to_owned()
-    })?;
+    let path = here::absolute(if is_folder(out) { out.join(last_part(name)) } else { out.to_owned() })?;
     match path.parent().zip(path.file_name().and_then(|name| name.to_str())) {
         Some((folder, name)) => Ok((Pair { here: folder.to_owned(), there: String::new() }, name.to_owned())),
         None => {

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use gossamer_client::{Client, FileSink, FileSource, Got, Progress, PutOptions, Silent, Stored};
+use gossamer_proto::health::connected_reports;
 use gossamer_proto::limits::INLINE_BYTES;
 use gossamer_proto::v1::NodeReport;
 use gossamer_world::World;
@@ -135,9 +136,9 @@ async fn leader(client: &Client) -> Result<NodeReport, Failure> {
     for _ in 0..100 {
         let description =
             client.describe().await.map_err(|error| Failure::of("describe", error.kind(), &error))?;
-        let live = description.nodes.into_iter().filter(|node| node.connected).filter_map(|node| node.report);
-        if let Some(leader) = live.filter(|report| report.leading).max_by_key(|report| report.term) {
-            return Ok(leader);
+        let leaders = connected_reports(&description).filter(|report| report.leading);
+        if let Some(leader) = leaders.max_by_key(|report| report.term) {
+            return Ok(leader.clone());
         }
         tokio::time::sleep(Duration::from_millis(50)).await;
     }

@@ -39,7 +39,7 @@ pub(super) async fn listen(common: &Common, token: Option<&Token>) -> BroadcastR
         last: DISCOVERY_LAST_OF_COMMAND,
         ..discovery::Config::new(World::real(), token.cloned())
     };
-    let interfaces = match config.lan.interfaces() {
+    let interfaces: Vec<Interface> = match config.lan.interfaces() {
         Ok(interfaces) => {
             interfaces.into_iter().filter(|interface| !interface.address.is_loopback()).collect()
         }
@@ -50,7 +50,6 @@ pub(super) async fn listen(common: &Common, token: Option<&Token>) -> BroadcastR
             );
         }
     };
-    let interfaces: Vec<Interface> = interfaces;
     if interfaces.is_empty() {
         // A machine can have addresses and still not broadcast: with IPv6 alone, or behind a VPN.
         let next = if discovery::addresses().is_empty() {
@@ -94,8 +93,8 @@ impl BroadcastResult {
             gossamer_discovery::clusters(&found.foreign).iter().map(ToString::to_string).collect();
         match (token, found.queue_servers.len()) {
             (Some(token), 1..) => {
-                let servers: Vec<String> = found.queue_servers.iter().map(ToString::to_string).collect();
-                Check::ok("broadcast", format!("cluster {} answers at {}", token.name(), servers.join(", ")))
+                let servers = self.queue_servers().join(", ");
+                Check::ok("broadcast", format!("cluster {} answers at {servers}", token.name()))
             }
             (Some(token), 0) => {
                 let heard = match strangers.is_empty() {

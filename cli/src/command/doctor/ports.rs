@@ -9,9 +9,9 @@ use gossamer_discovery as discovery;
 use gossamer_discovery::lan::Purpose;
 use gossamer_machine::place::{NODE_PORT, QUEUE_PORT};
 use gossamer_proto::channel::Channels;
+use gossamer_proto::health::connected_reports;
 use gossamer_proto::limits::DISCOVERY_PORT;
 use gossamer_proto::machine_names::MachineNames;
-use gossamer_proto::v1::NodeReport;
 use gossamer_world::World;
 
 use super::Check;
@@ -38,18 +38,15 @@ fn serves_here(view: &ClusterView) -> bool {
     let is_own = |addr: &str| {
         is_loopback(addr) || addr.parse::<SocketAddr>().is_ok_and(|addr| own.contains(&addr.ip()))
     };
-    view.queues.iter().any(|queue| is_own(queue)) || there(view).any(|report| is_own(&report.control_addr))
-}
-
-fn there(view: &ClusterView) -> impl Iterator<Item = &NodeReport> {
-    view.description.nodes.iter().filter(|node| node.connected).filter_map(|node| node.report.as_ref())
+    view.queues.iter().any(|queue| is_own(queue))
+        || connected_reports(&view.description).any(|report| is_own(&report.control_addr))
 }
 
 /// Connects to every queue server and to both ports of every node, all at once; each has a second to answer.
 async fn reached(view: &ClusterView) -> Check {
     let queues = view.queues.iter().map(|queue| ("queue server".to_owned(), queue.clone()));
     let names = MachineNames::of(&view.description);
-    let nodes = there(view).flat_map(|report| {
+    let nodes = connected_reports(&view.description).flat_map(|report| {
         let whose = names.node(report.id);
         [(whose.clone(), report.control_addr.clone()), (whose, report.data_addr.clone())]
     });

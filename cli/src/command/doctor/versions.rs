@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use gossamer_proto::health::connected_reports;
 use gossamer_proto::machine_names::MachineNames;
 use gossamer_proto::v1::Description;
 
@@ -15,10 +16,8 @@ pub(super) fn check(description: &Description) -> Check {
     if !description.version.is_empty() {
         whose.entry(&description.version).or_default().push("queue server".to_owned());
     }
-    let there =
-        description.nodes.iter().filter(|node| node.connected).filter_map(|node| node.report.as_ref());
     let names = MachineNames::of(description);
-    for report in there {
+    for report in connected_reports(description) {
         whose.entry(&report.version).or_default().push(names.node(report.id));
     }
     if whose.len() == 1 {
