@@ -125,7 +125,7 @@ pub(super) async fn run(common: &Common, chat: args::Chat) -> Result<(), Failure
                     "/quit" => return Ok(()),
                     "" => {}
                     line if common.json => chat_here.program(line).await?,
-                    line => chat_here.person(line).await?,
+                    line => chat_here.person(line).await,
                 }
             }
             message = chat_here.topics.next() => chat_here.show(&message?)?,
@@ -138,7 +138,7 @@ pub(super) async fn run(common: &Common, chat: args::Chat) -> Result<(), Failure
 }
 
 impl Chat {
-    async fn person(&mut self, line: &str) -> Result<(), Failure> {
+    async fn person(&mut self, line: &str) {
         match line {
             "/help" => tell!("{HELP}"),
             "/rooms" => tell!("{}", self.rooms.iter().cloned().collect::<Vec<_>>().join(", ")),
@@ -151,7 +151,6 @@ impl Chat {
                 None => tell!("{HELP}"),
             },
         }
-        Ok(())
     }
 
     async fn program(&mut self, line: &str) -> Result<(), Failure> {

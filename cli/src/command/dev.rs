@@ -18,11 +18,8 @@ use crate::show::{self, tell};
 const RESERVE_BYTES: u64 = 64 << 20;
 
 pub(super) async fn run(common: &Common, dev: Dev) -> Result<(), Failure> {
-    let (dir, temporary) = match dev.dir {
-        Some(dir) => (dir, false),
-        None => (place::temporary("dev"), true),
-    };
-    let dir = here::absolute(dir)?;
+    let temporary = dev.dir.is_none();
+    let dir = here::absolute(dev.dir.unwrap_or_else(|| place::temporary("dev")))?;
     let shutdown = CancellationToken::new();
     let serving = Box::pin(serve(common, dev.nodes, &dir, temporary, shutdown.clone()));
     let ended = until_signal(serving, shutdown).await;

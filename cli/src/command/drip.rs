@@ -90,15 +90,10 @@ impl Secrets {
 
     /// Refuses other machines if there is no key to authenticate calls, unless the user allows them.
     fn check(&self, is_insecure: bool, urls: &[NodeUrl]) -> Result<(), Failure> {
-        let is_refused = |url: &&NodeUrl| !is_loopback(url.host());
-        match self.trust(is_insecure) {
-            Trust::Loopback => match urls.iter().find(is_refused) {
-                Some(url) => {
-                    let text = format!("{url} is another machine: give --key, or --insecure");
-                    Err(Failure::new(REFUSED, text))
-                }
-                None => Ok(()),
-            },
+        match (self.trust(is_insecure), urls.iter().find(|url| !is_loopback(url.host()))) {
+            (Trust::Loopback, Some(url)) => {
+                Err(Failure::new(REFUSED, format!("{url} is another machine: give --key, or --insecure")))
+            }
             _ => Ok(()),
         }
     }

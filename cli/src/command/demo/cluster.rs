@@ -22,13 +22,10 @@ pub(super) struct Cluster {
     dir: PathBuf,
     queue: Child,
     queue_addr: String,
-    nodes: Vec<Node>,
-}
-
-struct Node {
-    number: usize,
-    child: Child,
-    killed: bool,
+    /// In the order of their numbers, which begin at 1.
+    nodes: Vec<Child>,
+    /// The index of the node that was killed.
+    killed: Option<usize>,
 }
 
 impl Cluster {
@@ -38,11 +35,11 @@ impl Cluster {
             .map_err(|error| Failure::new(FAILED, format!("{}: {error}", dir.display())))?;
         let (queue, queue_addr) = start_queue(&dir)?;
         narrator.tell(format_args!("queue server: pid {}, {queue_addr}", queue.id()));
-        let mut cluster = Cluster { dir, queue, queue_addr, nodes: Vec::new() };
+        let mut cluster = Cluster { dir, queue, queue_addr, nodes: Vec::new(), killed: None };
         for number in 1..=NODES {
             let child = cluster.start_node(number)?;
             narrator.tell(format_args!("node process {number}: pid {}", child.id()));
-            cluster.nodes.push(Node { number, child, killed: false });
+            cluster.nodes.push(child);
         }
         Ok(cluster)
     }
@@ -70,21 +67,20 @@ impl Cluster {
 
     /// Sends SIGKILL and waits until the process is gone.
     pub(super) fn kill(&mut self, pid: u32) -> Result<(), Failure> {
-        let node = self.nodes.iter_mut().find(|node| node.child.id() == pid);
-        let node = node.ok_or_else(|| broken(format_args!("no node has pid {pid}")))?;
-        node.child.kill().and_then(|()| node.child.wait()).map_err(broken)?;
-        node.killed = true;
+        let index = self.nodes.iter().position(|node| node.id() == pid);
+        let index = index.ok_or_else(|| broken(format_args!("no node has pid {pid}")))?;
+        let node = &mut self.nodes[index];
+        node.kill().and_then(|()| node.wait()).map_err(broken)?;
+        self.killed = Some(index);
         Ok(())
     }
 
     pub(super) fn restart_killed(&mut self, narrator: &Narrator) -> Result<(), Failure> {
-        for index in 0..self.nodes.len() {
-            if self.nodes[index].killed {
-                let number = self.nodes[index].number;
-                let child = self.start_node(number)?;
-                narrator.tell(format_args!("node process {number} started again: pid {}", child.id()));
-                self.nodes[index] = Node { number, child, killed: false };
-            }
+        if let Some(index) = self.killed.take() {
+            let number = index + 1;
+            let child = self.start_node(number)?;
+            narrator.tell(format_args!("node process {number} started again: pid {}", child.id()));
+            self.nodes[index] = child;
         }
         Ok(())
     }
@@ -127,7 +123,7 @@ impl Cluster {
     }
 
     fn stop(&mut self) {
-        for child in self.nodes.iter_mut().map(|node| &mut node.child).chain([&mut self.queue]) {
+        for child in self.nodes.iter_mut().chain([&mut self.queue]) {
             // It does not matter if the process is gone already.
             let _ = child.kill();
             let _ = child.wait();

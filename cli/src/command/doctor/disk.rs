@@ -1,8 +1,8 @@
 //! The disk that holds the folder: how much is free, and how long a durable write takes.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::{self, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use gossamer_cluster_node::identity::Member;
@@ -103,38 +103,21 @@ fn speed(took: Duration) -> Check {
 
 /// The median time of a few synced writes.
 fn durable_write(dir: &Path) -> io::Result<Duration> {
-    let probe = Probe::new(dir)?;
-    let mut took = Vec::with_capacity(TIMED_WRITES);
-    for _ in 0..TIMED_WRITES {
+    let path = dir.join(format!(".doctor-{}", std::process::id()));
+    let mut file = File::create_new(&path)?;
+    let write = |_: usize| -> io::Result<Duration> {
         let began = Instant::now();
-        (&probe.file).write_all(&[0; WRITE_BYTES])?;
-        probe.file.sync_data()?;
-        took.push(began.elapsed());
+        file.write_all(&[0; WRITE_BYTES])?;
+        file.sync_data()?;
+        Ok(began.elapsed())
+    };
+    let took: io::Result<Vec<Duration>> = (0..TIMED_WRITES).map(write).collect();
+    if let Err(error) = fs::remove_file(&path) {
+        tracing::warn!(%error, path = %path.display(), "the doctor's file could not be removed");
     }
+    let mut took = took?;
     took.sort_unstable();
     Ok(took[TIMED_WRITES / 2])
-}
-
-/// A file that is removed when this is dropped.
-struct Probe {
-    file: File,
-    path: PathBuf,
-}
-
-impl Probe {
-    fn new(dir: &Path) -> io::Result<Self> {
-        let path = dir.join(format!(".doctor-{}", std::process::id()));
-        let file = OpenOptions::new().write(true).create_new(true).open(&path)?;
-        Ok(Probe { file, path })
-    }
-}
-
-impl Drop for Probe {
-    fn drop(&mut self) {
-        if let Err(error) = fs::remove_file(&self.path) {
-            tracing::warn!(%error, path = %self.path.display(), "the doctor's file could not be removed");
-        }
-    }
 }
 
 #[cfg(test)]
