@@ -12,6 +12,7 @@ use hyper::header::{ACCESS_CONTROL_REQUEST_METHOD, EXPECT};
 use hyper::http::request::Parts;
 use hyper::{Method, Request, Response, StatusCode};
 use percent_encoding::percent_decode_str;
+use serde::de::DeserializeOwned;
 
 use crate::answer::{protect, status};
 use crate::assets;
@@ -187,6 +188,11 @@ impl Page {
         Ok(body)
     }
 
+    /// The same, for a short body in JSON.
+    async fn read_body<T: DeserializeOwned>(&self, call: &Call, body: Sent) -> Result<T, Refusal> {
+        self.if_still_signed_in(call, read_json(body)).await
+    }
+
     /// Requests of somebody who is signed in.
     async fn signed_in(&self, call: &Call, session: &Session, body: Sent) -> Result<Response<Body>, Refusal> {
         let (method, path) = (call.parts.method.as_str(), call.parts.uri.path());
@@ -203,7 +209,7 @@ impl Page {
             ("GET", "/api/files") => list::list(&past::viewer(client, call)?, call).await,
             ("GET", "/api/archive") => archive::archive(self, session, call, call.query("prefix")).await,
             ("POST", "/api/move") => {
-                Box::pin(change::rename(client, self.if_still_signed_in(call, read_json(body)).await?)).await
+                Box::pin(change::rename(client, self.read_body(call, body).await?)).await
             }
             ("POST", "/api/delete") => {
                 let delete =
@@ -213,7 +219,7 @@ impl Page {
             ("GET", "/api/left-behind") => Box::pin(change::list_left_behind(client, call)).await,
             ("GET", "/api/rollback") => Box::pin(rollback::count(client, call)).await,
             ("POST", "/api/rollback") => {
-                Box::pin(rollback::run(client, self.if_still_signed_in(call, read_json(body)).await?)).await
+                Box::pin(rollback::run(client, self.read_body(call, body).await?)).await
             }
             ("GET", "/api/retained") => versions::retained(client, call.query("name")).await,
             ("GET", "/api/deleted") => versions::deleted(client, call).await,
@@ -224,18 +230,14 @@ impl Page {
                 Box::pin(versions::undo(client, undo)).await
             }
             ("POST", "/api/restore") => {
-                let restore = self.if_still_signed_in(call, read_json(body)).await?;
+                let restore = self.read_body(call, body).await?;
                 versions::restore(&past::viewer(client, call)?, restore).await
             }
-            ("POST", "/api/lock") => {
-                versions::lock(client, self.if_still_signed_in(call, read_json(body)).await?).await
-            }
-            ("GET", "/api/moment") => {
-                past::moment(client, call, self.clients.config().world.clock.unix_ms()).await
-            }
+            ("POST", "/api/lock") => versions::lock(client, self.read_body(call, body).await?).await,
+            ("GET", "/api/moment") => past::moment(client, call, self.world.clock.unix_ms()).await,
             ("GET", "/api/snapshots") => past::snapshots(client).await,
             ("POST", "/api/snapshots") => {
-                past::take_snapshot(client, self.if_still_signed_in(call, read_json(body)).await?).await
+                past::take_snapshot(client, self.read_body(call, body).await?).await
             }
             ("GET", "/api/count") => list::count(client, call.query("name")).await,
             ("POST", "/api/tickets") => self.tickets(
@@ -243,9 +245,7 @@ impl Page {
                 &self.if_still_signed_in(call, self.read_long_json(session, Rights::WRITE, body)).await?,
             ),
             ("GET", "/api/links") => self.links(session).await,
-            ("POST", "/api/links") => {
-                self.make_link(session, self.if_still_signed_in(call, read_json(body)).await?).await
-            }
+            ("POST", "/api/links") => self.make_link(session, self.read_body(call, body).await?).await,
             ("GET", "/api/topics") => self.follow_topics(session, call.query("filter")).await,
             // Topics may be open to every key.
             ("POST", "/api/topics") => {
@@ -257,28 +257,16 @@ impl Page {
             }
             ("GET", "/api/settings") => self.settings(session).await,
             ("GET", "/api/keys") => self.keys(session).await,
-            ("POST", "/api/keys") => {
-                self.make_key(session, self.if_still_signed_in(call, read_json(body)).await?).await
-            }
-            ("POST", "/api/invitations") => {
-                self.invite(session, self.if_still_signed_in(call, read_json(body)).await?).await
-            }
+            ("POST", "/api/keys") => self.make_key(session, self.read_body(call, body).await?).await,
+            ("POST", "/api/invitations") => self.invite(session, self.read_body(call, body).await?).await,
             ("GET", "/api/sessions") => self.logins(session).await,
             ("POST", "/api/sessions") => {
-                self.begin_for_command_line(
-                    call,
-                    session,
-                    self.if_still_signed_in(call, read_json(body)).await?,
-                )
-                .await
+                self.begin_for_command_line(call, session, self.read_body(call, body).await?).await
             }
             ("PUT", "/api/password") => {
-                self.change_password(call, session, self.if_still_signed_in(call, read_json(body)).await?)
-                    .await
+                self.change_password(call, session, self.read_body(call, body).await?).await
             }
-            ("POST", "/api/connect") => {
-                self.connect(call, session, self.if_still_signed_in(call, read_json(body)).await?).await
-            }
+            ("POST", "/api/connect") => self.connect(call, session, self.read_body(call, body).await?).await,
             ("POST", "/api/join") => {
                 session.check_owner()?;
                 self.show_join(&read_json(body).await?)
@@ -295,16 +283,10 @@ impl Page {
                     ("DELETE", "snapshots") => past::remove_snapshot(client, &name).await,
                     ("PUT", "settings") => {
                         session.check_owner()?;
-                        self.change_setting(
-                            session,
-                            &name,
-                            self.if_still_signed_in(call, read_json(body)).await?,
-                        )
-                        .await
+                        self.change_setting(session, &name, self.read_body(call, body).await?).await
                     }
                     ("PATCH", "keys") => {
-                        self.change_key(session, &name, self.if_still_signed_in(call, read_json(body)).await?)
-                            .await
+                        self.change_key(session, &name, self.read_body(call, body).await?).await
                     }
                     ("DELETE", "sessions") => self.end_login(session, &name).await,
                     ("DELETE", "keys") => self.end_key(session, &name).await,
