@@ -5,12 +5,13 @@ use gossamer_client::parts::JoinError;
 use gossamer_client::{
     AskError, DeleteError, DescribeError, GetError, Kind, ListError, PutError, SettingsError, StatError,
 };
-use gossamer_proto::channel::{Body, full};
+use gossamer_proto::channel::Body;
 use gossamer_proto::history::VersionId;
 use gossamer_proto::v1::HistoryRefusal;
-use hyper::header::{CONTENT_TYPE, HeaderValue, RETRY_AFTER};
+use hyper::header::{HeaderValue, RETRY_AFTER};
 use hyper::{Response, StatusCode};
 
+use crate::answer::document;
 use crate::text::as_header;
 use crate::version::MARKER_HEADER;
 use crate::xml::Xml;
@@ -147,10 +148,9 @@ impl S3Error {
             xml.text("Code", self.code).text("Message", &self.message).text("Resource", resource);
             xml.text("RequestId", id);
         });
-        let mut response = Response::new(full(xml.into()));
+        let mut response = document(xml);
         *response.status_mut() = self.status;
         let headers = response.headers_mut();
-        headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/xml"));
         headers.extend(self.headers.iter().flat_map(|(name, value)| as_header(name, value)));
         if self.status == StatusCode::SERVICE_UNAVAILABLE {
             headers.insert(RETRY_AFTER, HeaderValue::from_static("1"));

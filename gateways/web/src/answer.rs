@@ -1,5 +1,6 @@
 //! Helpers for simple answers, and the security headers of every answer.
 
+use bytes::Bytes;
 use gossamer_proto::channel::{Body, full};
 use hyper::header::{
     CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HeaderName, HeaderValue, REFERRER_POLICY,
@@ -12,14 +13,17 @@ use serde::Serialize;
 const PAGE_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob: data:; media-src 'self' blob:; \
                       connect-src 'self' http: https:; frame-src blob:; base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
 
+/// An answer with content of this type.
+pub(crate) fn typed(kind: &'static str, content: Bytes) -> Response<Body> {
+    let mut response = Response::new(full(content));
+    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(kind));
+    response
+}
+
 /// An answer in JSON.
 pub(crate) fn json(value: &impl Serialize) -> Response<Body> {
     match serde_json::to_vec(value) {
-        Ok(json) => {
-            let mut response = Response::new(full(json.into()));
-            response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
-            response
-        }
+        Ok(json) => typed("application/json", json.into()),
         Err(error) => {
             tracing::warn!(%error, "an answer cannot be written as JSON");
             status(StatusCode::INTERNAL_SERVER_ERROR)

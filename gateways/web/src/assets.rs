@@ -1,9 +1,11 @@
 //! The files of the page itself. They are part of the program, so the page needs nothing from elsewhere.
 
 use bytes::Bytes;
-use gossamer_proto::channel::{Body, full};
+use gossamer_proto::channel::Body;
 use hyper::Response;
-use hyper::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderValue};
+use hyper::header::{CACHE_CONTROL, HeaderValue};
+
+use crate::answer::typed;
 
 /// All files of `gateways/web/page/`, by name: the build script lists them.
 const FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/files.rs"));
@@ -18,10 +20,8 @@ pub(crate) fn get(name: &str) -> Option<Response<Body>> {
         Some("svg") => "image/svg+xml",
         _ => "application/octet-stream",
     };
-    let mut response = Response::new(full(Bytes::from_static(content)));
-    let headers = response.headers_mut();
-    headers.insert(CONTENT_TYPE, HeaderValue::from_static(kind));
+    let mut response = typed(kind, Bytes::from_static(content));
     // Browsers must revalidate: after an upgrade, cached files would not work with the new ones.
-    headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
+    response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     Some(response)
 }

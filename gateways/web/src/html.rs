@@ -2,9 +2,11 @@
 
 use std::fmt::{self, Display, Write};
 
-use gossamer_proto::channel::{Body, full};
+use gossamer_proto::channel::Body;
 use hyper::Response;
-use hyper::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE, HeaderValue};
+use hyper::header::{CONTENT_SECURITY_POLICY, HeaderValue};
+
+use crate::answer::typed;
 
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; img-src 'self' data:; base-uri 'none'; frame-ancestors 'none'";
 const STYLE: &str = include_str!("html.css");
@@ -43,8 +45,7 @@ pub(crate) fn page(title: &str, markup: impl Display) -> Response<Body> {
 </main>
 "#
     );
-    let mut response = Response::new(full(html.into()));
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/html; charset=utf-8"));
+    let mut response = typed("text/html; charset=utf-8", html.into());
     response.headers_mut().insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
     response
 }

@@ -7,13 +7,13 @@ use gossamer_client::{
     AskError, CopyError, DeleteError, DescribeError, GetError, Kind, ListError, PutError, SettingsError,
     StatError, folders::TakenError,
 };
-use gossamer_proto::channel::{Body, full};
+use gossamer_proto::channel::Body;
 use gossamer_proto::name::NameError;
-use hyper::header::{ACCEPT, CONTENT_TYPE, HeaderValue};
+use hyper::header::ACCEPT;
 use hyper::{Response, StatusCode};
 use serde::Serialize;
 
-use crate::answer::json;
+use crate::answer::{json, typed};
 use crate::guard::text;
 use crate::html::{self, Escaped};
 use crate::route::Call;
@@ -93,11 +93,15 @@ impl Refusal {
     pub(crate) fn answer_to(&self, call: &Call) -> Response<Body> {
         let is_shown = text(&call.parts.headers, &ACCEPT)
             .is_some_and(|types| types.starts_with("text/html,") || types == "text/html");
-        match call.parts.uri.path() {
+        let mut response = match call.parts.uri.path() {
             path if is_shown && call.is_read() => self.answer_as_page(path),
-            path if path.starts_with("/share/") => self.answer_as_text(),
-            _ => self.answer(),
-        }
+            path if path.starts_with("/share/") => {
+                typed("text/plain; charset=utf-8", self.message.clone().into())
+            }
+            _ => json(&ErrorResponse { error: &self.message, kind: self.why }),
+        };
+        *response.status_mut() = self.status;
+        response
     }
 
     fn answer_as_page(&self, path: &str) -> Response<Body> {
@@ -114,23 +118,7 @@ impl Refusal {
             let view = Escaped(if path.starts_with("/files/") { path } else { "/" });
             markup += &format!(r#"<p><a href="./{top}#{view}">Open Gossamer</a></p>"#);
         }
-        let mut response = html::page(title, markup);
-        *response.status_mut() = self.status;
-        response
-    }
-
-    pub(crate) fn answer(&self) -> Response<Body> {
-        let mut response = json(&ErrorResponse { error: &self.message, kind: self.why });
-        *response.status_mut() = self.status;
-        response
-    }
-
-    fn answer_as_text(&self) -> Response<Body> {
-        let mut response = Response::new(full(self.message.clone().into()));
-        *response.status_mut() = self.status;
-        let kind = HeaderValue::from_static("text/plain; charset=utf-8");
-        response.headers_mut().insert(CONTENT_TYPE, kind);
-        response
+        html::page(title, markup)
     }
 }
 

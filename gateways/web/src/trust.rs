@@ -5,10 +5,10 @@
 //!   with it, and asks for one from elsewhere.
 
 use gossamer_client::endpoints::{Endpoints, Root, Scope};
-use gossamer_proto::channel::{Body, full};
+use gossamer_proto::channel::Body;
 use hyper::Response;
-use hyper::header::{CONTENT_TYPE, HeaderValue};
 
+use crate::answer::typed;
 use crate::html::{self, Escaped};
 use crate::page::Page;
 use crate::refusal::Refusal;
@@ -47,9 +47,7 @@ impl Page {
                 |root: &&Root| root.scope == Scope::Names && path == format!("/trust/{}.crt", root.id());
             (roots.iter().find(is_meant).ok_or_else(nothing_here)?.pem(), "application/x-x509-ca-cert")
         };
-        let mut response = Response::new(full(content.into()));
-        response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(kind));
-        Ok(response)
+        Ok(typed(kind, content.into()))
     }
 
     fn roots(&self) -> Result<Vec<Root>, Refusal> {

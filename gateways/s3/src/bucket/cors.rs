@@ -1,13 +1,14 @@
 //! CORS: which web pages may use a bucket. Browsers ask before they send a request for a page of another origin.
 
 use gossamer_client::bucket_access;
-use gossamer_proto::channel::{Body, full};
+use gossamer_proto::channel::Body;
 use gossamer_proto::setting::TextSetting;
 use hyper::header::{HeaderMap, HeaderName, HeaderValue, ORIGIN, VARY};
 use hyper::{Response, StatusCode};
 use serde::{Deserialize, Serialize};
 
 use super::Settings;
+use crate::answer::empty;
 use crate::body::{Content, document};
 use crate::call::Call;
 use crate::error::S3Error;
@@ -78,14 +79,13 @@ pub(crate) async fn preflight(
     }
     let headers: Vec<String> = headers.split(',').map(|name| name.trim().to_owned()).collect();
     let headers: Vec<String> = headers.into_iter().filter(|name| !name.is_empty()).collect();
-    let mut response = Response::new(full(Default::default()));
+    let mut response = empty(StatusCode::OK);
     let allowed = allow(gateway, bucket, request_headers, method, &headers, response.headers_mut()).await;
     if !allowed {
         let why =
             "no CORS rule of the bucket allows this; for buckets without rules, see the setting s3-origins";
         return Err(S3Error::new(StatusCode::FORBIDDEN, "AccessForbidden", why));
     }
-    *response.status_mut() = StatusCode::OK;
     Ok(response)
 }
 

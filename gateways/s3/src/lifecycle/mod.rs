@@ -26,6 +26,7 @@ use gossamer_proto::v1::{Listed, Property};
 use hyper::header::HeaderValue;
 use hyper::{HeaderMap, Response, StatusCode};
 
+use crate::answer::with_header;
 use crate::body::{Content, document};
 use crate::bucket::Settings;
 use crate::call::Call;
@@ -93,10 +94,8 @@ pub(crate) async fn delete(gateway: &Gateway, call: &Call) -> Result<(), S3Error
 
 /// Adds the header that says from which size AWS moves objects to other storage classes. The gateway moves none, but Terraform waits until
 /// it reads this default.
-pub(crate) fn with_transition_size(mut response: Response<Body>) -> Response<Body> {
-    let least = HeaderValue::from_static("all_storage_classes_128K");
-    response.headers_mut().insert("x-amz-transition-default-minimum-object-size", least);
-    response
+pub(crate) fn with_transition_size(response: Response<Body>) -> Response<Body> {
+    with_header(response, "x-amz-transition-default-minimum-object-size", "all_storage_classes_128K")
 }
 
 pub(crate) async fn show(gateway: &Gateway, call: &Call) -> Result<String, S3Error> {

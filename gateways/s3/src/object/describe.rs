@@ -2,9 +2,9 @@
 
 use gossamer_proto::channel::{Body, full};
 use hyper::Response;
-use hyper::header::{HeaderValue, LAST_MODIFIED};
 
 use super::{class, conditions, find, properties};
+use crate::answer::with_header;
 use crate::bucket::list::limit;
 use crate::call::Call;
 use crate::error::S3Error;
@@ -66,8 +66,7 @@ pub(crate) async fn describe(gateway: &Gateway, call: &Call) -> Result<Response<
             xml.text("ObjectSize", object.info.size);
         }
     });
-    let mut response = Response::new(full(xml.into()));
     let modified = http_date(object.info.modified_ms);
-    response.headers_mut().extend(HeaderValue::from_str(&modified).ok().map(|date| (LAST_MODIFIED, date)));
+    let response = with_header(Response::new(full(xml.into())), "last-modified", &modified);
     Ok(with_id(response, find::shown_id(gateway, &object).await?))
 }

@@ -4,10 +4,11 @@ use gossamer_client::Object;
 use gossamer_client::get::answer;
 use gossamer_proto::channel::{Body, full};
 use gossamer_proto::v1::Listed;
-use hyper::header::{CONTENT_LENGTH, CONTENT_RANGE, HeaderValue, RANGE};
+use hyper::header::{CONTENT_LENGTH, RANGE};
 use hyper::{HeaderMap, Method, Response, StatusCode};
 
 use super::{conditions, find, part, properties};
+use crate::answer::with_header;
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
@@ -77,9 +78,7 @@ pub(crate) async fn get(gateway: &Gateway, call: &Call) -> Result<Response<Body>
     if let Some(range) = wanted.as_ref().filter(|range| !range.is_empty()) {
         *response.status_mut() = StatusCode::PARTIAL_CONTENT;
         let text = format!("bytes {}-{}/{size}", range.start, range.end - 1);
-        if let Ok(text) = HeaderValue::from_str(&text) {
-            response.headers_mut().insert(CONTENT_RANGE, text);
-        }
+        response = with_header(response, "content-range", &text);
     }
     let range = wanted.unwrap_or(0..size);
     response.headers_mut().insert(CONTENT_LENGTH, (range.end - range.start).into());

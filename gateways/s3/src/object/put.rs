@@ -1,12 +1,12 @@
 //! `PutObject`.
 
 use gossamer_client::{ObjectOptions, StoredVersion};
-use gossamer_proto::channel::{Body, full};
+use gossamer_proto::channel::Body;
 use gossamer_proto::v1::Listed;
-use hyper::header::{ETAG, HeaderName, HeaderValue};
-use hyper::{HeaderMap, Response};
+use hyper::Response;
 
 use super::{conditions, properties};
+use crate::answer::{ok, with_header};
 use crate::body::{BodySource, Content, ExpectedContent};
 use crate::call::Call;
 use crate::error::S3Error;
@@ -28,20 +28,15 @@ pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Res
     let stored = call.client().put_version(&name, &mut source, options.with_lock(lock)).await;
     let StoredVersion { stored, id, .. } =
         stored.map_err(|error| source.error().unwrap_or_else(|| error.into()))?;
-    let mut response = Response::new(full(Default::default()));
-    show_sums(&source, response.headers_mut());
+    let mut response = show_sums(&source);
     let (size, modified_ms) = (stored.size, stored.modified_ms);
     let object = Listed { name: call.key.clone(), size, modified_ms, ..Listed::default() };
     lifecycle::announce(&settings.lifecycle, &object, &tags, response.headers_mut());
     Ok(version::with_new_id(response, id))
 }
 
-/// Adds the hashes of what was stored to an answer.
-pub(crate) fn show_sums(source: &BodySource, headers: &mut HeaderMap) {
-    let (etag, checksum) = (format!("\"{}\"", source.sums().md5), &source.sums().checksum);
-    for (name, value) in [(ETAG, &etag), (HeaderName::from_static(source.checksum_header()), checksum)] {
-        if let Ok(value) = HeaderValue::from_str(value) {
-            headers.insert(name, value);
-        }
-    }
+/// An answer with the hashes of what was stored.
+pub(crate) fn show_sums(source: &BodySource) -> Response<Body> {
+    let response = with_header(ok(()), "etag", &format!("\"{}\"", source.sums().md5));
+    with_header(response, source.checksum_header(), &source.sums().checksum)
 }

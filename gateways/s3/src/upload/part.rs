@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use gossamer_client::ObjectOptions;
 use gossamer_client::parts::{StoredSource, Tree};
-use gossamer_proto::channel::{Body, full};
+use gossamer_proto::channel::Body;
 use gossamer_proto::name::internal;
 use gossamer_proto::typed::digits;
 use gossamer_proto::v1;
@@ -45,9 +45,7 @@ pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Res
     let stored = call.client().put_object(&name, &mut source, ObjectOptions::default()).await;
     stored.map_err(|error| source.error().unwrap_or_else(|| error.into()))?;
     remove_if_aborted(call, &name).await?;
-    let mut response = Response::new(full(Default::default()));
-    show_sums(&source, response.headers_mut());
-    Ok(response)
+    Ok(show_sums(&source))
 }
 
 /// Removes the part again if its upload was aborted while it arrived.
