@@ -51,6 +51,13 @@ impl Xml {
         self.within(tag, |xml| text.to_string().chars().for_each(|letter| xml.letter(letter)))
     }
 
+    /// Writes the element only if there is a text for it.
+    pub(crate) fn optional(&mut self, tag: &str, text: Option<impl ToString>) {
+        if let Some(text) = text {
+            self.text(tag, text);
+        }
+    }
+
     /// Writes text that has no element of its own.
     pub(crate) fn content(&mut self, text: &str) {
         text.chars().for_each(|letter| self.letter(letter));

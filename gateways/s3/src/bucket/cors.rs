@@ -193,9 +193,7 @@ pub(crate) fn to_xml(rules: &[Rule]) -> String {
                         xml.text(tag, text);
                     }
                 }
-                if let Some(seconds) = rule.seconds {
-                    xml.text("MaxAgeSeconds", seconds);
-                }
+                xml.optional("MaxAgeSeconds", rule.seconds);
             });
         }
     })

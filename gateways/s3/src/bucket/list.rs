@@ -70,9 +70,7 @@ pub(crate) async fn objects(gateway: &Gateway, call: &Call, api: ListApi) -> Res
         let shown = if api == ListApi::V1 { prefix.to_owned() } else { name(prefix) };
         xml.text("Name", &call.bucket).text("Prefix", shown).text("MaxKeys", limit);
         xml.text("IsTruncated", page.next.is_some());
-        if !delimiter.is_empty() {
-            xml.text("Delimiter", name(delimiter));
-        }
+        xml.optional("Delimiter", call.query.value("delimiter").map(name));
         encoding.declare(xml);
         let next = page.next.as_deref();
         match api {
@@ -87,15 +85,12 @@ pub(crate) async fn objects(gateway: &Gateway, call: &Call, api: ListApi) -> Res
             }
             ListApi::V2 => {
                 xml.text("KeyCount", page.objects.len() + page.groups.len());
-                if call.query.has("continuation-token") {
-                    xml.text("ContinuationToken", parameter("continuation-token"));
-                }
-                if !parameter("start-after").is_empty() {
-                    xml.text("StartAfter", name(parameter("start-after")));
-                }
-                if let Some(next) = next {
-                    xml.text("NextContinuationToken", BASE64URL_NOPAD.encode(next.as_bytes()));
-                }
+                xml.optional("ContinuationToken", call.query.get("continuation-token"));
+                xml.optional("StartAfter", call.query.value("start-after").map(name));
+                xml.optional(
+                    "NextContinuationToken",
+                    next.map(|next| BASE64URL_NOPAD.encode(next.as_bytes())),
+                );
             }
             ListApi::Versions => {
                 xml.text("KeyMarker", name(after)).text("VersionIdMarker", "");
@@ -282,12 +277,8 @@ pub(crate) async fn buckets(gateway: &Gateway, call: &Call) -> Result<String, S3
                 });
             }
         });
-        if let Some(prefix) = call.query.value("prefix") {
-            xml.text("Prefix", prefix);
-        }
-        if let Some(next) = next {
-            xml.text("ContinuationToken", next);
-        }
+        xml.optional("Prefix", call.query.value("prefix"));
+        xml.optional("ContinuationToken", next);
     }))
 }
 

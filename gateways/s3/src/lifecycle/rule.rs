@@ -150,10 +150,8 @@ impl Rule {
         }
         if self.days.is_some() || self.date_ms.is_some() || self.markers {
             xml.within("Expiration", |xml| {
-                write_number(xml, "Days", self.days);
-                if let Some(date_ms) = self.date_ms {
-                    xml.text("Date", iso_time(date_ms));
-                }
+                xml.optional("Days", self.days);
+                xml.optional("Date", self.date_ms.map(iso_time));
                 if self.markers {
                     xml.text("ExpiredObjectDeleteMarker", true);
                 }
@@ -161,13 +159,13 @@ impl Rule {
         }
         if self.is_for_noncurrent() {
             xml.within("NoncurrentVersionExpiration", |xml| {
-                write_number(xml, "NoncurrentDays", self.replaced_days);
-                write_number(xml, "NewerNoncurrentVersions", self.replaced_kept);
+                xml.optional("NoncurrentDays", self.replaced_days);
+                xml.optional("NewerNoncurrentVersions", self.replaced_kept);
             });
         }
         if self.upload_days.is_some() {
             xml.within("AbortIncompleteMultipartUpload", |xml| {
-                write_number(xml, "DaysAfterInitiation", self.upload_days);
+                xml.optional("DaysAfterInitiation", self.upload_days);
             });
         }
     }
@@ -186,11 +184,8 @@ impl Rule {
                 xml.text("Key", name).text("Value", value);
             });
         }
-        for (tag, bytes) in [("ObjectSizeGreaterThan", self.larger), ("ObjectSizeLessThan", self.smaller)] {
-            if let Some(bytes) = bytes {
-                xml.text(tag, bytes);
-            }
-        }
+        xml.optional("ObjectSizeGreaterThan", self.larger);
+        xml.optional("ObjectSizeLessThan", self.smaller);
     }
 
     /// Whether the rule removes objects at all, sooner or later.
@@ -266,12 +261,6 @@ impl Rule {
     /// Whether an upload that began at this time is due.
     pub(super) fn is_upload_due(&self, began_ms: u64, now_ms: u64, day: Duration) -> bool {
         self.is_enabled && self.upload_days.is_some_and(|days| end_ms(began_ms, days, day) <= now_ms)
-    }
-}
-
-fn write_number(xml: &mut Xml, tag: &str, number: Option<u32>) {
-    if let Some(number) = number {
-        xml.text(tag, number);
     }
 }
 

@@ -219,9 +219,7 @@ pub(crate) async fn many(gateway: &Gateway, call: &Call, content: Content) -> Re
         for (requested, result) in deleted.iter().filter(|(_, result)| !is_quiet || result.is_err()) {
             xml.within(if result.is_ok() { "Deleted" } else { "Error" }, |xml| {
                 xml.text("Key", &requested.key);
-                if let Some(version) = &requested.version {
-                    xml.text("VersionId", version);
-                }
+                xml.optional("VersionId", requested.version.as_ref());
                 if let Ok(Deleted::Marker(id)) = result {
                     xml.text("DeleteMarker", true).text("DeleteMarkerVersionId", id_text(*id));
                 }

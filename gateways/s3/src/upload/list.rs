@@ -57,9 +57,7 @@ pub(crate) async fn uploads(gateway: &Gateway, call: &Call) -> Result<String, S3
         xml.text("Bucket", &call.bucket).text("Prefix", encoding.name(parameter("prefix")));
         xml.text("KeyMarker", encoding.name(&key)).text("UploadIdMarker", id);
         xml.text("MaxUploads", limit).text("IsTruncated", more);
-        if let Some(delimiter) = call.query.value("delimiter") {
-            xml.text("Delimiter", encoding.name(delimiter));
-        }
+        xml.optional("Delimiter", call.query.value("delimiter").map(|text| encoding.name(text)));
         encoding.declare(xml);
         if let Some(last) = entries.last().filter(|_| more) {
             let (key, id) = match last {

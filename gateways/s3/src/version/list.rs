@@ -47,17 +47,13 @@ pub(crate) async fn versions(gateway: &Gateway, call: &Call) -> Result<String, S
     Ok(Xml::document("ListVersionsResult", true, |xml| {
         xml.text("Name", &call.bucket).text("Prefix", encoding.name(parameter("prefix")));
         xml.text("MaxKeys", limit).text("IsTruncated", page.next.is_some());
-        if let Some(delimiter) = call.query.value("delimiter") {
-            xml.text("Delimiter", encoding.name(delimiter));
-        }
+        xml.optional("Delimiter", call.query.value("delimiter").map(|text| encoding.name(text)));
         encoding.declare(xml);
         xml.text("KeyMarker", encoding.name(&read_marker(&call.query, "key-marker")));
         xml.text("VersionIdMarker", parameter("version-id-marker"));
         if let Some(next) = &page.next {
             xml.text("NextKeyMarker", encoding.marker(&next.name[key_start..]));
-            if let Some(id) = next_id_marker(&page, next) {
-                xml.text("NextVersionIdMarker", id_text(id));
-            }
+            xml.optional("NextVersionIdMarker", next_id_marker(&page, next).map(id_text));
         }
         for (entry, file) in versions {
             xml.within(if entry.is_marker { "DeleteMarker" } else { "Version" }, |xml| {
