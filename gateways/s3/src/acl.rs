@@ -8,6 +8,7 @@ use gossamer_client::bucket_access::{Acl, BucketAccess};
 use gossamer_proto::object;
 use hyper::{HeaderMap, StatusCode};
 
+use crate::bucket::settings;
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
@@ -144,11 +145,7 @@ pub(crate) fn to_xml(owner: &str, acl: Acl) -> String {
     };
     let person = [("ID", owner), ("DisplayName", owner)];
     Xml::document("AccessControlPolicy", true, |xml| {
-        xml.within("Owner", |xml| {
-            for (tag, text) in person {
-                xml.text(tag, text);
-            }
-        });
+        xml.within("Owner", |xml| settings::owner(xml, owner));
         xml.within("AccessControlList", |xml| {
             for (group, permission) in grants(acl) {
                 grant(xml, "Group", &[("URI", group)], permission);

@@ -77,10 +77,7 @@ pub(crate) async fn carry_out(
         GetObjectLegalHold => lock::show_legal_hold(gateway, call).await.map(document),
         PutObjectLegalHold => lock::put_legal_hold(gateway, call, content).await,
 
-        CreateMultipartUpload => {
-            let begun = document(upload::begin::begin(gateway, call).await?);
-            Ok(upload::begin::with_checksum(call, begun))
-        }
+        CreateMultipartUpload => upload::begin::begin(gateway, call).await,
         UploadPart => upload::part::put(gateway, call, content).await,
         UploadPartCopy => upload::part::copy(gateway, call).await,
         CompleteMultipartUpload => upload::complete::complete(gateway, call, content).await,

@@ -170,7 +170,8 @@ fn machines(description: &Description, peer: Peer) -> Vec<Machine<'_>> {
     for id in members {
         if all.iter().all(|machine| machine.id != id) {
             let name = description.remembered_names.get(&id).map(String::as_str);
-            all.push(Machine { name, ..silent(id, voters) });
+            // It has not reported since the queue server started.
+            all.push(Machine { id, name, role: role(id, voters), ..Machine::default() });
         }
     }
     all.sort_by_key(|machine| machine.id);
@@ -200,11 +201,6 @@ fn relay<'a>((machine, relay): (&NodeReport, &'a RelayReport)) -> Relay<'a> {
 
 fn role(id: u64, voters: &[u64]) -> &'static str {
     if voters.contains(&id) { "voter" } else { "replica" }
-}
-
-/// A member that has not reported since the queue server started.
-fn silent(id: u64, voters: &[u64]) -> Machine<'static> {
-    Machine { id, role: role(id, voters), ..Machine::default() }
 }
 
 fn machine<'a>(

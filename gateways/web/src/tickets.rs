@@ -1,7 +1,6 @@
 //! Tickets, with which a browser stores one file or empty folder at any machine, although it has signed in only at the one that served the
 //! page. So when that one dies, uploads go on at another.
 
-use gossamer_client::Client;
 use gossamer_proto::channel::Body;
 use gossamer_proto::name;
 use gossamer_proto::token::Token;
@@ -55,12 +54,6 @@ pub(crate) struct TicketsRequest {
 struct Tickets {
     /// In the order of the names; null for a name that no file can have.
     tickets: Vec<Option<String>>,
-}
-
-impl WriteAccess {
-    pub(crate) fn client(&self) -> &Client {
-        &self.session.client
-    }
 }
 
 impl Page {

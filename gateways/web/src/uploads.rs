@@ -98,22 +98,23 @@ impl Page {
         self.check_any_access(call).await?;
         let Begin { name, mut plan } = read_json(body).await?;
         let access = self.write_access(call, &name).await?;
+        let client = &access.session.client;
         name::check(&name)?;
         if plan.size > FILE_BYTES {
             return Err(Refusal::invalid(format!("a file may have at most {FILE_BYTES} bytes")));
         }
         plan.replace &= access.may_replace;
-        if !plan.replace && access.client().find_object(&name).await?.is_some() {
+        if !plan.replace && client.find_object(&name).await?.is_some() {
             return Err(Refusal::new(RefusalKind::Exists, format!("there is a file {name} already")));
         }
-        access.client().check_free(&name).await?;
+        client.check_free(&name).await?;
         let value = serde_json::to_string(&plan).map_err(|error| Refusal::invalid(error.to_string()))?;
         let headers = vec![Property { name: PLAN_PROPERTY.to_owned(), value }];
         let given = v1::Object { headers, ..v1::Object::default() };
         let id = hex(&self.world.random.id());
-        let nothing = StoredSource::new(access.client(), Vec::new(), &given, self.room().await?);
+        let nothing = StoredSource::new(client, Vec::new(), &given, self.room().await?);
         let (record, options) = (internal::upload(&name, &id), ObjectOptions::default());
-        access.client().put_object(&record, nothing, options).await?;
+        client.put_object(&record, nothing, options).await?;
         let ticket = self.ticket(&access.session, &name, plan.replace)?;
         Ok(json(&BeginResponse { upload: &id, part_bytes: plan.part_bytes(), ticket }))
     }

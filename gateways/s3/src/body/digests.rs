@@ -10,7 +10,6 @@ use super::checksum::{Algorithm, RunningChecksum};
 /// Hashes that are being computed.
 pub(super) struct Digests {
     md5: Md5,
-    algorithm: Algorithm,
     checksum: RunningChecksum,
     tree: Option<Tree>,
 }
@@ -29,7 +28,7 @@ pub(crate) struct Sums {
 impl Digests {
     /// `tree` is set for a part.
     pub(super) fn new(algorithm: Algorithm, tree: Option<Tree>) -> Self {
-        Digests { md5: Md5::new(), algorithm, checksum: algorithm.begin(), tree }
+        Digests { md5: Md5::new(), checksum: algorithm.begin(), tree }
     }
 
     /// Adds a piece of 1 MiB, or the last one.
@@ -39,10 +38,6 @@ impl Digests {
         if let Some(tree) = &mut self.tree {
             tree.update(piece);
         }
-    }
-
-    pub(super) fn algorithm(&self) -> Algorithm {
-        self.algorithm
     }
 
     pub(super) fn finish(self) -> Sums {

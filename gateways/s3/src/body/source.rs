@@ -221,9 +221,8 @@ impl BodySource {
                 "the policy of the form does not allow this length",
             ));
         }
-        let digests = self.digests().await?;
-        let header = digests.algorithm().header();
-        self.sums = digests.finish();
+        self.sums = self.digests().await?.finish();
+        let header = self.checksum_header();
         let trailer = self.content.trailers.iter().find(|(name, _)| name == header).map(|(_, value)| value);
         if self.expected.is_in_trailer && trailer.is_none() {
             let why = "the trailer with the checksum, which x-amz-trailer announces, is missing";

@@ -55,9 +55,10 @@ pub(crate) async fn objects(gateway: &Gateway, call: &Call, api: ListApi) -> Res
     let (prefix, delimiter) = (parameter("prefix"), parameter("delimiter"));
     let limit = limit(call.query.get("max-keys"))?;
     let page = page(call.client(), &call.bucket, (prefix, delimiter), after, limit, token.is_some()).await?;
+    let count = page.objects.len() + page.groups.len();
     // A list leaves out what the key may not read, so an empty one may only mean that a right is missing.
     if let Some(account) =
-        call.requester.account.as_ref().filter(|_| page.is_empty() && !call.is_allowed_by_bucket)
+        call.requester.account.as_ref().filter(|_| count == 0 && !call.is_allowed_by_bucket)
     {
         rights::check_key(account, Need::AnyRight, call).await?;
     }
@@ -84,7 +85,7 @@ pub(crate) async fn objects(gateway: &Gateway, call: &Call, api: ListApi) -> Res
                 }
             }
             ListApi::V2 => {
-                xml.text("KeyCount", page.objects.len() + page.groups.len());
+                xml.text("KeyCount", count);
                 xml.optional("ContinuationToken", call.query.get("continuation-token"));
                 xml.optional("StartAfter", call.query.value("start-after").map(name));
                 xml.optional(
@@ -198,12 +199,6 @@ pub(crate) fn list_start(after: &str, bytes: usize) -> String {
         list_start.pop();
     }
     list_start
-}
-
-impl Page {
-    fn is_empty(&self) -> bool {
-        self.objects.is_empty() && self.groups.is_empty()
-    }
 }
 
 /// The group (common prefix) of a key: its beginning up to the first delimiter after the prefix.

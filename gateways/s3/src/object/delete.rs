@@ -52,7 +52,7 @@ struct Deletions<'a> {
 
 pub(crate) async fn one(gateway: &Gateway, call: &Call) -> Result<Response<Body>, S3Error> {
     let deletions = Deletions::new(gateway, call, call.version.is_some()).await;
-    Ok(match deletions.delete(&call.key, call.version, &DeleteConditions::of(&call.parts.headers)).await? {
+    Ok(match deletions.delete(&DeleteConditions::of(&call.parts.headers)).await? {
         Deleted::Object => no_content(()),
         Deleted::Version(id) => with_id(no_content(()), Some(id)),
         Deleted::Marker(id) => with_header(with_id(no_content(()), Some(id)), MARKER_HEADER, "true"),
@@ -81,17 +81,12 @@ impl<'a> Deletions<'a> {
             return Err(S3Error::unsigned());
         }
         let one = Deletions { gateway: self.gateway, call: &call, bucket: self.bucket.clone() };
-        one.delete(&call.key, version, &requested.wanted).await
+        one.delete(&requested.wanted).await
     }
 
-    async fn delete(
-        &self,
-        key: &str,
-        version: Option<VersionId>,
-        wanted: &DeleteConditions,
-    ) -> Result<Deleted, S3Error> {
-        let name = format!("{}/{key}", self.call.bucket);
-        let condition = match (&self.bucket, version) {
+    async fn delete(&self, wanted: &DeleteConditions) -> Result<Deleted, S3Error> {
+        let name = self.call.name();
+        let condition = match (&self.bucket, self.call.version) {
             (Err(error), _) => Err(error.clone()),
             (Ok(bucket), Some(id)) if bucket.is_versioned() => {
                 return remove_version(self.call, name, id, wanted).await;

@@ -8,6 +8,7 @@ use gossamer_proto::name::internal;
 use hyper::Response;
 
 use super::{checksums, conditions, lock};
+use crate::answer::document;
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
@@ -18,17 +19,7 @@ use crate::xml::Xml;
 /// Length of the id of an upload.
 pub(super) const UPLOAD_ID_CHARS: usize = 32;
 
-/// Adds to the answer which checksum the object gets.
-pub(crate) fn with_checksum(call: &Call, mut response: Response<Body>) -> Response<Body> {
-    for name in checksums::HEADERS {
-        if let Some(value) = call.parts.headers.get(name) {
-            response.headers_mut().insert(name, value.clone());
-        }
-    }
-    response
-}
-
-pub(crate) async fn begin(gateway: &Gateway, call: &Call) -> Result<String, S3Error> {
+pub(crate) async fn begin(gateway: &Gateway, call: &Call) -> Result<Response<Body>, S3Error> {
     gateway.buckets.settings(&call.bucket).await?;
     let headers = &call.parts.headers;
     let mut given = given(headers)?;
@@ -43,7 +34,14 @@ pub(crate) async fn begin(gateway: &Gateway, call: &Call) -> Result<String, S3Er
     let nothing = StoredSource::new(call.client(), Vec::new(), &given, gateway.room(call).await?);
     let name = internal::upload(&call.name(), &id);
     call.client().put_object(&name, nothing, ObjectOptions::default()).await?;
-    Ok(Xml::document("InitiateMultipartUploadResult", true, |xml| {
+    let mut response = document(Xml::document("InitiateMultipartUploadResult", true, |xml| {
         xml.text("Bucket", &call.bucket).text("Key", &call.key).text("UploadId", &id);
-    }))
+    }));
+    // The answer says which checksum the object gets.
+    for name in checksums::HEADERS {
+        if let Some(value) = headers.get(name) {
+            response.headers_mut().insert(name, value.clone());
+        }
+    }
+    Ok(response)
 }

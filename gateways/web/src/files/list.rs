@@ -7,7 +7,7 @@ use gossamer_client::{Client, Info, Listing, Modified};
 use gossamer_proto::channel::Body;
 use gossamer_proto::limits::LIST_PAGE;
 use gossamer_proto::name::{self, is_folder};
-use gossamer_proto::v1::{List, Listed};
+use gossamer_proto::v1::List;
 use hyper::Response;
 use serde::Serialize;
 use tokio::time::{Instant, timeout};
@@ -99,16 +99,12 @@ pub(super) async fn page(
             continue;
         }
         if end.is_none() {
-            response.files.extend(file(listed));
+            response.files.extend(Info::of_listed(listed).map(File::of));
         } else if response.folders.last().is_none_or(|last| last.name != listed.name[..entry]) {
             response.folders.push(Folder { name: listed.name[..entry].to_owned() });
         }
     }
     Ok(response)
-}
-
-fn file(listed: Listed) -> Option<File> {
-    Info::of_listed(listed).map(File::of)
 }
 
 /// `GET /api/count`: how much there is in a folder. Fails if counting takes long.

@@ -37,7 +37,7 @@ pub(crate) fn attributes(modified_ms: Option<u64>) -> Option<Attributes> {
 
 pub(crate) async fn put(page: &Page, call: &Call, name: &str, body: Sent) -> Result<Response<Body>, Refusal> {
     let access = page.write_access(call, name).await?;
-    let client = access.client();
+    let client = &access.session.client;
     name::check_entry(name)?;
     let size = length(&body)?;
     if size > MAX_PUT_BYTES || size > 0 && name::is_folder(name) {
