@@ -1,7 +1,6 @@
 //! Stores a file whose chunks the cluster already has, because they are those of other files. Only the list of chunks is sent.
 
 use gossamer_proto::hash::Hash;
-use gossamer_proto::limits::HASHES_INLINE;
 use gossamer_world::network::BoxFuture;
 
 use super::upload::Upload;
@@ -58,10 +57,7 @@ impl<'a> Put<'a> {
             // Without a length, because nothing takes new space.
             let mut upload = Upload::new(&self, None);
             upload.deliver(&mut Window::default()).await?;
-            let (chunks, lists) = match content.hashes.len() > HASHES_INLINE {
-                true => upload.deliver_lists(&content.hashes).await?,
-                false => (content.hashes.clone(), Vec::new()),
-            };
+            let (chunks, lists) = upload.deliver_lists(&content.hashes).await?;
             let written = upload.commit(&content, &chunks, &lists, source).await?;
             let mut version = self.stored(&written, size, blake3);
             (version.stored.sent_bytes, version.stored.resumed_bytes) = (0, size);

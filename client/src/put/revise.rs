@@ -2,7 +2,6 @@
 
 use bytes::Bytes;
 use gossamer_proto::hash::Hash;
-use gossamer_proto::limits::HASHES_INLINE;
 use gossamer_proto::local_port::HashedChunk;
 use gossamer_proto::name;
 use gossamer_proto::patch::SizedChunk;
@@ -37,10 +36,7 @@ impl<'a> Revising<'a> {
         source: &mut dyn Source,
     ) -> Result<FileRecord, PutError> {
         let (upload, Joined { size, blake3, chunks: hashes }) = (&mut self.0, joined);
-        let (chunks, lists) = match hashes.len() > HASHES_INLINE {
-            true => Box::pin(upload.deliver_lists(&hashes)).await?,
-            false => (hashes.clone(), Vec::new()),
-        };
+        let (chunks, lists) = Box::pin(upload.deliver_lists(&hashes)).await?;
         let named_tree = if tree.is_empty() { Bytes::new() } else { SizedChunk::of(&tree).appended_to(&[]) };
         upload.revision.get_or_insert_default().tree = tree;
         let written =

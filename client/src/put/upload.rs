@@ -70,10 +70,7 @@ impl<'a> Put<'a> {
             };
         }
         let (content, source) = reader.finish(arrived.hashes).await?;
-        let (chunks, lists) = match content.hashes.len() > HASHES_INLINE {
-            true => upload.deliver_lists(&content.hashes).await?,
-            false => (content.hashes.clone(), Vec::new()),
-        };
+        let (chunks, lists) = upload.deliver_lists(&content.hashes).await?;
         let written = upload.commit(&content, &chunks, &lists, source).await?;
         let (sent_bytes, resumed_bytes) = (upload.sent_bytes, upload.resumed_bytes);
         let mut version = self.stored(&written, content.size, content.blake3);
@@ -272,11 +269,14 @@ impl<'a> Upload<'a> {
         result
     }
 
-    /// Stores the hash list itself as chunks, and returns their hashes and bytes.
+    /// Stores the hash list itself as chunks, and returns their hashes and bytes. A list that fits into the record is returned as it is.
     pub(super) async fn deliver_lists(
         &mut self,
         hashes: &[Hash],
     ) -> Result<(Vec<Hash>, Vec<Chunk>), PutError> {
+        if hashes.len() <= HASHES_INLINE {
+            return Ok((hashes.to_vec(), Vec::new()));
+        }
         let blocking = self.put.client.0.world.blocking;
         let joined = Hash::join(hashes);
         let mut lists = Vec::new();
