@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use gossamer_proto::limits::LIST_PAGE;
-use tokio::task::JoinHandle;
+use tokio_util::task::AbortOnDropHandle;
 
 use crate::list::{Depth, ListedName};
 use crate::{AskError, Client, Info, ListError};
@@ -18,7 +18,7 @@ pub struct Listing {
     prefix: String,
     depth: Depth,
     page: VecDeque<ListedName>,
-    next: Option<JoinHandle<Page>>,
+    next: Option<AbortOnDropHandle<Page>>,
     /// The next page begins after this name.
     after: String,
     was_symlink: bool,
@@ -101,27 +101,16 @@ impl Listing {
     }
 
     fn ask(&mut self, after: &str) {
-        if let Some(before) = self.next.take() {
-            before.abort();
-        }
         self.after = after.to_owned();
         let (client, prefix, after) = (self.client.clone(), self.prefix.clone(), self.after.clone());
         let depth = self.depth;
-        self.next =
-            Some(tokio::spawn(async move { client.list_names(&prefix, &after, LIST_PAGE, depth).await }));
+        let page = async move { client.list_names(&prefix, &after, LIST_PAGE, depth).await };
+        self.next = Some(AbortOnDropHandle::new(tokio::spawn(page)));
     }
 
     /// The error if the tokio runtime that was fetching the next page has shut down. The caller may run on a different runtime.
     fn ended(&self) -> ListError {
         let (doing, last) = (format!("list {:?}", self.prefix), "its tokio runtime has ended".to_owned());
         AskError::Unavailable { doing, waited: Duration::ZERO, last }.into()
-    }
-}
-
-impl Drop for Listing {
-    fn drop(&mut self) {
-        if let Some(next) = self.next.take() {
-            next.abort();
-        }
     }
 }

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::{self, Read};
+use std::io;
 use std::path::Path;
 
 use gossamer_proto::hash::Hash;
-use gossamer_proto::limits::CHUNK_BYTES;
 use gossamer_world::World;
 
 use crate::many::{Failures, many};
@@ -34,22 +33,14 @@ pub(crate) async fn hash(root: &Path, here: &mut [Entry], there: &[Entry], failu
 }
 
 fn hash_file(path: &Path) -> io::Result<Hash> {
-    let mut file = File::open(path)?;
-    let mut hasher = blake3::Hasher::new();
-    let mut piece = vec![0; CHUNK_BYTES];
-    loop {
-        match file.read(&mut piece) {
-            Ok(0) => break,
-            Ok(count) => hasher.update(&piece[..count]),
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-            Err(error) => return Err(error),
-        };
-    }
-    Ok(Hash::from(*hasher.finalize().as_bytes()))
+    let hash = blake3::Hasher::new().update_reader(File::open(path)?)?.finalize();
+    Ok(Hash::from(*hash.as_bytes()))
 }
 
 #[cfg(test)]
 mod tests {
+    use gossamer_proto::limits::CHUNK_BYTES;
+
     use super::*;
 
     /// A file that is read in pieces has the hash of the whole.
