@@ -183,11 +183,7 @@ mod tests {
             size: content.len() as u64,
             modified: Some(Modified { seconds, nanos: 5 }),
             executable: content.starts_with('#'),
-            version: 0,
-            blake3: None,
-            stamp: Default::default(),
-            is_behind_link: false,
-            is_link: false,
+            ..Entry::default()
         }
     }
 

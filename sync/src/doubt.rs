@@ -180,10 +180,7 @@ mod tests {
             modified: Some(Modified { seconds: 1, nanos: 0 }),
             executable: false,
             version: 1,
-            blake3: None,
-            stamp: Default::default(),
-            is_behind_link: false,
-            is_link: false,
+            ..Entry::default()
         };
         let mut entries: Vec<Entry> = paths.into_iter().map(entry).collect();
         entries.push(entry(String::new()));

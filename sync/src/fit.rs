@@ -256,10 +256,7 @@ mod tests {
             modified: Some(Modified { seconds, nanos: 0 }),
             executable,
             version: 1,
-            blake3: None,
-            stamp: Default::default(),
-            is_behind_link: false,
-            is_link: false,
+            ..Entry::default()
         }
     }
 

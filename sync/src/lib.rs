@@ -128,7 +128,7 @@ impl Stamp {
 }
 
 /// A file or folder on either side.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Entry {
     /// Its path within the folder.
     pub path: String,
@@ -155,17 +155,8 @@ impl Entry {
         let Attributes { modified, executable } = Attributes::of(metadata);
         let size = if metadata.is_file() { metadata.len() } else { 0 };
         let modified = Some(modified);
-        Entry {
-            path,
-            size,
-            modified,
-            executable,
-            version: 0,
-            blake3: None,
-            stamp: Stamp::here(metadata),
-            is_behind_link,
-            is_link: false,
-        }
+        let stamp = Stamp::here(metadata);
+        Entry { path, size, modified, executable, stamp, is_behind_link, ..Entry::default() }
     }
 
     /// An entry for a file or folder in the store.

@@ -269,13 +269,7 @@ mod tests {
             let entry = |(path, size): &(&str, u64)| Entry {
                 path: (*path).to_owned(),
                 size: *size,
-                modified: None,
-                executable: false,
-                version: 0,
-                blake3: None,
-                stamp: Default::default(),
-                is_behind_link: false,
-                is_link: false,
+                ..Entry::default()
             };
             paths.iter().map(entry).collect()
         };

@@ -43,23 +43,7 @@ fn add_folders(entries: &mut Vec<Entry>, path: &str, exclude: &Exclude) {
     let new = new.filter(|folder| !exclude.fits(folder));
     let top = (!has_top).then(String::new);
     let implied: Vec<String> = top.into_iter().chain(new).collect();
-    entries.extend(implied.into_iter().map(folder));
-}
-
-/// A folder without a record.
-fn folder(path: String) -> Entry {
-    let (size, executable, version) = (0, false, 0);
-    Entry {
-        path,
-        size,
-        modified: None,
-        executable,
-        version,
-        blake3: None,
-        stamp: Default::default(),
-        is_behind_link: false,
-        is_link: false,
-    }
+    entries.extend(implied.into_iter().map(|path| Entry { path, ..Entry::default() }));
 }
 
 #[cfg(test)]
