@@ -77,11 +77,9 @@ impl Client {
         let mut budget = self.budget(&*self.0.progress, format!("set {key}"));
         let operation = Some(self.operation(&mut budget).await?);
         let configure = Configure { operation, key: key.to_owned(), value, text };
-        let answered = self.ask(task::Kind::Configure(configure), &mut budget).await;
-        match answered.map(|answered| answered.kind) {
-            Ok(outcome::Kind::Configured(_)) => Ok(()),
-            Ok(_) => Err(budget.nonsense("it was not set and did not fail").into()),
-            Err(error) => Err(error.into()),
+        match self.ask(task::Kind::Configure(configure), &mut budget).await?.kind {
+            outcome::Kind::Configured(_) => Ok(()),
+            _ => Err(budget.nonsense("it was not set and did not fail").into()),
         }
     }
 }
