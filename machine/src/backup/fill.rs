@@ -69,7 +69,7 @@ impl Receiver for IntoNode {
     fn store(&mut self, pack: &[(Hash, Bytes)]) -> Result<(), BackupError> {
         let chunks =
             || self.chunks.upgrade().filter(|_| !self.is_full.is_closed()).ok_or(BackupError::Stopped);
-        let (mark, mut rest) = (chunks()?.disk_mark(), pack);
+        let (mark, mut rest) = (chunks()?.disks.disk_mark(), pack);
         // One by one, because storing a chunk again would keep it from moving on.
         while let Some((first, later)) = rest.split_at_checked(1) {
             let stored = chunks()?.put_fetched(first);
@@ -81,7 +81,7 @@ impl Receiver for IntoNode {
                 rest = stored.map(|()| later)?;
             }
         }
-        Ok(chunks()?.sync_since(mark)?)
+        Ok(chunks()?.disks.sync_since(mark)?)
     }
 
     fn reached(&mut self, pack: String) -> Result<(), BackupError> {
