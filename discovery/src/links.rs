@@ -6,14 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gossamer_proto::limits::DISCOVERY_INTERFACES;
-use gossamer_world::alerts::{About, Alert, Alerts};
+use gossamer_world::alerts::{About, Alert};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::config::Config;
 use crate::counters::Count;
 use crate::event::What;
-use crate::lan::{Datagrams, Interface, Lan, Opened, Purpose};
+use crate::lan::{Datagrams, Interface, Opened, Purpose};
 use crate::packet::BROADCAST_BYTES;
 use crate::shared::SharedExchange;
 
@@ -24,14 +24,10 @@ const FIRST_PAUSE: Duration = Duration::from_millis(10);
 const MAX_PAUSE: Duration = Duration::from_secs(1);
 
 /// The sockets on all interfaces.
-pub(crate) struct Links {
-    lan: Arc<dyn Lan>,
+pub(crate) struct Links<'a> {
+    config: &'a Config,
     shared: Arc<SharedExchange>,
-    /// The port to listen on, if any.
-    listen: Option<u16>,
-    port: u16,
     links: Vec<Link>,
-    alerts: Alerts,
 }
 
 struct Link {
@@ -48,22 +44,14 @@ struct Talk {
     reader: AbortOnDropHandle<()>,
 }
 
-impl Links {
-    pub(crate) fn new(config: &Config, shared: Arc<SharedExchange>) -> Self {
-        let listen = config.listen.then_some(config.port);
-        Links {
-            lan: config.lan.clone(),
-            shared,
-            listen,
-            port: config.port,
-            links: Vec::new(),
-            alerts: config.world.alerts.clone(),
-        }
+impl<'a> Links<'a> {
+    pub(crate) fn new(config: &'a Config, shared: Arc<SharedExchange>) -> Self {
+        Links { config, shared, links: Vec::new() }
     }
 
     /// Enumerates the interfaces and opens the sockets that are missing. Returns whether an interface is new.
     pub(crate) fn refresh(&mut self) -> bool {
-        let interfaces = match self.lan.interfaces() {
+        let interfaces = match self.config.lan.interfaces() {
             Ok(mut interfaces) => {
                 interfaces.sort();
                 interfaces.dedup();
@@ -87,7 +75,7 @@ impl Links {
             }
         }
         for link in &mut self.links {
-            link.open(&*self.lan, &self.shared, self.listen, self.port);
+            link.open(self.config, &self.shared);
         }
         self.shared.forget(&interfaces);
         self.update_alert();
@@ -96,14 +84,15 @@ impl Links {
 
     /// Shows the operator the first socket that cannot be opened.
     fn update_alert(&self) {
+        let Config { world, port, .. } = self.config;
         let what = "discovery does not work";
         let failed = self.links.iter().find_map(|link| match &link.failure {
             Some(What::NotOpened { why, .. }) => Some((&link.interface, why)),
             _ => None,
         });
-        let Some((interface, why)) = failed else { return self.alerts.clear(what) };
-        let next = format!("UDP port {} on {interface}: {why}; clients may need --queue ADDR", self.port);
-        self.alerts.raise(what, Alert::warning(About::Port, what, next));
+        let Some((interface, why)) = failed else { return world.alerts.clear(what) };
+        let next = format!("UDP port {port} on {interface}: {why}; clients may need --queue ADDR");
+        world.alerts.raise(what, Alert::warning(About::Port, what, next));
     }
 
     /// Broadcasts one round of requests and censuses on every interface.
@@ -137,10 +126,10 @@ impl Links {
 
 impl Link {
     /// Opens the sockets that are not open: at first, and again if one could not be opened or its reader has ended.
-    fn open(&mut self, lan: &dyn Lan, shared: &Arc<SharedExchange>, listen: Option<u16>, port: u16) {
+    fn open(&mut self, config: &Config, shared: &Arc<SharedExchange>) {
         if self.talk.as_ref().is_none_or(|talk| talk.reader.is_finished()) {
             self.listener = None;
-            self.talk = self.try_open(lan, shared, Purpose::Talk, port).map(|(opened, broadcast)| {
+            self.talk = self.try_open(config, shared, Purpose::Talk).map(|(opened, broadcast)| {
                 let socket: Arc<dyn Datagrams> = Arc::from(opened.socket);
                 let reader = self.read(shared, socket.clone(), socket.clone());
                 Talk { socket, broadcast, reader }
@@ -148,25 +137,22 @@ impl Link {
         }
         // Datagrams that the listener receives are answered through the other socket.
         let Some(answers) = self.talk.as_ref().map(|talk| talk.socket.clone()) else { return };
-        if let Some(listen) = listen
-            && self.listener.as_ref().is_none_or(AbortOnDropHandle::is_finished)
-        {
+        if config.listen && self.listener.as_ref().is_none_or(AbortOnDropHandle::is_finished) {
             self.listener = self
-                .try_open(lan, shared, Purpose::Listen(listen), port)
+                .try_open(config, shared, Purpose::Listen(config.port))
                 .map(|(opened, _)| self.read(shared, Arc::from(opened.socket), answers));
         }
     }
 
     fn try_open(
         &mut self,
-        lan: &dyn Lan,
+        config: &Config,
         shared: &SharedExchange,
         purpose: Purpose,
-        port: u16,
     ) -> Option<(Opened, SocketAddrV4)> {
-        match lan.open(&self.interface, purpose) {
+        match config.lan.open(&self.interface, purpose) {
             Ok(opened) => {
-                let broadcast = SocketAddrV4::new(opened.broadcast, port);
+                let broadcast = SocketAddrV4::new(opened.broadcast, config.port);
                 let not_device = opened.not_device.as_ref().map(io::Error::to_string);
                 shared.report(&self.interface, || What::Opened { purpose, broadcast, not_device });
                 self.failure = None;

@@ -50,12 +50,8 @@ pub(crate) struct Dial {
 /// An attempt that ended without a connection.
 struct Failed {
     at: Instant,
-    refusal: Option<Refusal>,
-}
-
-/// Why an address refused a connection.
-struct Refusal {
-    why: String,
+    /// Why the address refused the connection, if it did.
+    refusal: Option<String>,
     /// The address belongs to a member of the cluster, which does not know this machine.
     expels: bool,
 }
@@ -88,17 +84,12 @@ impl Dial {
 
     /// Why the last attempt to connect to `addr` was refused.
     pub(crate) fn refusal(&self, addr: &str) -> Option<String> {
-        self.failures().get(addr)?.refusal.as_ref().map(|refusal| refusal.why.clone())
+        self.failures().get(addr)?.refusal.clone()
     }
 
     /// Why `addr` refused the last connection, if the reason is that it does not know this machine.
     pub(crate) fn expulsion(&self, addr: &str) -> Option<String> {
-        self.failures()
-            .get(addr)?
-            .refusal
-            .as_ref()
-            .filter(|refusal| refusal.expels)
-            .map(|refusal| refusal.why.clone())
+        self.failures().get(addr).filter(|failed| failed.expels)?.refusal.clone()
     }
 
     /// Returns an error text if something on the way to `addr` has stopped every encrypted connection for some seconds.
@@ -199,9 +190,9 @@ impl Dial {
 
     fn remember_failure(&self, addr: &str, error: &ConnectError) {
         let expels = matches!(error, ConnectError::Unknown { .. });
-        let refusal = error.is_refusal().then(|| Refusal { why: error.to_string(), expels });
+        let refusal = error.is_refusal().then(|| error.to_string());
         let mut failures = self.failures();
-        failures.insert(addr.to_owned(), Failed { at: Instant::now(), refusal });
+        failures.insert(addr.to_owned(), Failed { at: Instant::now(), refusal, expels });
         if failures.len() > MAX_FAILURES
             && let Some(oldest) =
                 failures.iter().min_by_key(|(_, failed)| failed.at).map(|(addr, _)| addr.clone())
