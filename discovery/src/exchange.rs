@@ -114,7 +114,7 @@ impl Exchange {
     /// interface may lead to the same machines, for which a second request with this nonce would be a replay.
     pub fn request(&mut self, interface: &Interface, now: Instant) -> Option<Vec<u8>> {
         let nonce = self.ask(interface, false, now);
-        Packet::Request { nonce, serves: self.announce.is_some() }.seal(self.key())
+        Packet::Request { nonce, serves: self.announce.is_some() }.seal(self.keys.first())
     }
 
     /// A census to broadcast on one interface.
@@ -268,10 +268,6 @@ impl Exchange {
     /// The queue servers that are known now.
     pub fn found(&self) -> Found {
         self.servers.found()
-    }
-
-    fn key(&self) -> Option<&Key> {
-        self.keys.first()
     }
 
     fn not_own(&self, nonce: &Nonce, now: Instant) -> Result<(), Ignored> {

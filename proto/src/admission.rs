@@ -133,7 +133,7 @@ impl Admissions {
         Admission { all: self.clone(), id, revocation }
     }
 
-    /// Notes where an accepted connection comes from.
+    /// Notes where an accepted connection comes from, so that it can be ended when the machine at that address is removed.
     pub(crate) fn note_client(
         &self,
         proven: &ProvenToken,

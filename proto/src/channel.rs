@@ -194,7 +194,9 @@ impl ConnectError {
             (ProofError::Other(name) | ProofError::Unknown(name), Some(key)) => {
                 ConnectError::Key { addr, name, key: key.to_owned() }
             }
-            (ProofError::Other(name), None) if trust.is_guest() => ConnectError::Guest { addr, name },
+            (ProofError::Other(name), None) if matches!(trust, Trust::Guest(_)) => {
+                ConnectError::Guest { addr, name }
+            }
             (ProofError::Other(name), None) => ConnectError::Proof { addr, name },
             (ProofError::Unknown(name), None) => ConnectError::Unknown { addr, name },
             (ProofError::Foreign(name), key) => {
@@ -217,7 +219,8 @@ impl ConnectError {
 pub struct Channels {
     pub(crate) dial: Arc<Dial>,
     idle: Idle<SendRequest<Body>>,
-    idle_reads: Idle<IdleStream>,
+    /// The idle connections of [`crate::read`].
+    pub(crate) idle_reads: Idle<IdleStream>,
     local_port: LocalPort,
 }
 
@@ -306,11 +309,6 @@ impl Channels {
     /// A new connection that will use `protocol`.
     pub(crate) async fn connect(&self, addr: &str, protocol: Protocol) -> Result<Stream, ConnectError> {
         self.dial.connect(addr, protocol).await
-    }
-
-    /// The idle connections of [`crate::read`].
-    pub(crate) fn idle_reads(&self) -> &Idle<IdleStream> {
-        &self.idle_reads
     }
 
     /// A new HTTP/1.1 connection.

@@ -7,15 +7,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
 use tokio::time::Instant;
 
-use crate::Protocol;
 pub use crate::admission::Admission;
-use crate::admission::{Admissions, AdmittedAs, Grace, ProvenToken};
+use crate::admission::{Admissions, AdmittedAs, Grace};
 use crate::ahead::EarlyConnection;
 use crate::limits::{FORMER_TOKEN, STALL};
 use crate::machine_key::{MachineKey, PublicKey};
@@ -275,15 +273,9 @@ impl Credentials {
         (current.token.clone(), servers)
     }
 
-    /// Notes where an accepted connection comes from, so that it can be ended when the machine at that address is removed.
-    pub(crate) fn note_client(
-        &self,
-        proven: &ProvenToken,
-        key: Option<PublicKey>,
-        from: IpAddr,
-        protocol: Protocol,
-    ) {
-        self.0.admissions.note_client(proven, key, from, protocol);
+    /// The connections that were admitted, and are still open.
+    pub(crate) fn admissions(&self) -> &Admissions {
+        &self.0.admissions
     }
 
     /// The person or program with this key.

@@ -248,7 +248,7 @@ async fn prove(
     match tokio::time::timeout(PROOF, proven).await {
         Ok(Ok(Proven { stream, by, protocol, key, lacks_encryption, token })) => {
             if let Trust::Cluster(credentials) = &trust {
-                credentials.note_client(&token, key, addr.ip(), protocol);
+                credentials.admissions().note_client(&token, key, addr.ip(), protocol);
             }
             let from = Origin { addr, by, key, lacks_encryption, token };
             Some(Accepted { stream, role: Role::of(&from, &trust), from, protocol, slot: None })

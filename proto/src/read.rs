@@ -220,7 +220,7 @@ impl Channels {
         Box::pin(async move {
             let said = question.encode();
             let mut answered = Err(io::ErrorKind::NotConnected.into());
-            if let Some(stream) = IdleStream::take(self.idle_reads(), addr) {
+            if let Some(stream) = IdleStream::take(&self.idle_reads, addr) {
                 answered = self.ask(addr, stream, &said).await;
             }
             // The other side may have closed the idle connection just now, and asking twice does no harm. A node that was silent for
@@ -242,7 +242,7 @@ impl Channels {
         mut stream: Stream,
         said: &[u8],
     ) -> io::Result<Result<ChunkStream, Refusal>> {
-        let idle = self.idle_reads().clone();
+        let idle = self.idle_reads.clone();
         let heard = within_stall(async {
             stream.write_all(said).await?;
             stream.flush().await?;

@@ -46,11 +46,6 @@ impl Trust {
         matches!(self, Trust::Insecure)
     }
 
-    /// Whether this side connects as a guest.
-    pub(crate) fn is_guest(&self) -> bool {
-        matches!(self, Trust::Guest(_))
-    }
-
     /// Refuses an address that is not `host:port`. [`Trust::Loopback`] also refuses one that is not loopback.
     pub(crate) fn check(&self, addr: &str) -> Result<(), ConnectError> {
         let (host, port) = addr.rsplit_once(':').ok_or_else(|| ConnectError::Address(addr.to_owned()))?;
