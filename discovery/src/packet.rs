@@ -157,11 +157,7 @@ fn head(bytes: &mut Vec<u8>, kind: u8, nonce: &Nonce) {
 /// Checks the proof. `blake3::Hash` compares in constant time.
 fn check_proof(bytes: &[u8], key: &Key) -> Result<(), Refused> {
     let (signed, proof) = bytes.split_last_chunk::<PROOF_BYTES>().ok_or(Refused::Malformed)?;
-    if blake3::keyed_hash(&key.0, signed) == blake3::Hash::from_bytes(*proof) {
-        Ok(())
-    } else {
-        Err(Refused::Proof)
-    }
+    if blake3::keyed_hash(&key.0, signed) == *proof { Ok(()) } else { Err(Refused::Proof) }
 }
 
 fn parse(kind: u8, body: &[u8]) -> Option<Packet> {

@@ -16,13 +16,8 @@ const INITIAL_BUFFER_BYTES: usize = 8 << 10;
 const SEND_THRESHOLD_BYTES: usize = FRAME_BYTES as usize / 4 * 3;
 
 /// Like `tonic_prost::ProstCodec`, except for how much is sent at a time.
+#[derive(Default)]
 pub(crate) struct Codec<T, U>(PhantomData<(T, U)>);
-
-impl<T, U> Default for Codec<T, U> {
-    fn default() -> Self {
-        Codec(PhantomData)
-    }
-}
 
 impl<T, U> tonic::codec::Codec for Codec<T, U>
 where

@@ -50,16 +50,7 @@ impl Network {
 
     /// Whether it has this address.
     pub fn contains(self, ip: IpAddr) -> bool {
-        match (self.ip, ip) {
-            (IpAddr::V4(own), IpAddr::V4(ip)) => {
-                // A shift by all bits would overflow. That is a prefix of length 0, which matches every address.
-                (own.to_bits() ^ ip.to_bits()).checked_shr(32 - self.bits).unwrap_or_default() == 0
-            }
-            (IpAddr::V6(own), IpAddr::V6(ip)) => {
-                (own.to_bits() ^ ip.to_bits()).checked_shr(128 - self.bits).unwrap_or_default() == 0
-            }
-            _ => false,
-        }
+        Network::of(ip, self.bits) == Network::of(self.ip, self.bits)
     }
 }
 

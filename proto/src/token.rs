@@ -91,15 +91,11 @@ impl Token {
         let words: Vec<&str> = text.split(between).filter(|word| !word.is_empty()).collect();
         let mut wrong = TokenError::Form;
         for (at, word) in words.iter().enumerate().filter(|(_, word)| word.contains('.')) {
-            let whole = word.parse();
             let broken = || words.get(at + 1).and_then(|rest| format!("{word}{rest}").parse().ok());
-            match whole {
+            match word.parse::<Token>().or_else(|error| broken().ok_or(error)) {
                 Ok(token) => return Ok(token),
-                Err(error) => match broken() {
-                    Some(token) => return Ok(token),
-                    None if wrong == TokenError::Form => wrong = error,
-                    None => {}
-                },
+                Err(error) if wrong == TokenError::Form => wrong = error,
+                Err(_) => {}
             }
         }
         Err(wrong)

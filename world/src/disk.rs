@@ -153,12 +153,6 @@ impl File for Handle {
         crate::write_back::start_write_back(&self.0, offset, length)
     }
 
-    /// Leaves all the writing to the next sync.
-    #[cfg(not(target_os = "linux"))]
-    fn start_write_back(&self, _offset: u64, _length: u64) -> io::Result<()> {
-        Ok(())
-    }
-
     fn set_len(&self, length: u64) -> io::Result<()> {
         self.0.set_len(length)
     }
@@ -184,10 +178,7 @@ impl File for Handle {
         Some(self.0.as_fd())
     }
 
-    /// Keeps the pages, so damage on the disk is found only after the system has dropped them.
-    #[cfg(not(target_os = "linux"))]
-    fn drop_cached(&self, _offset: u64, _length: u64) {}
-
+    /// Other systems keep the pages, so damage on the disk is found only after they have dropped them.
     #[cfg(target_os = "linux")]
     fn drop_cached(&self, offset: u64, length: u64) {
         // The kernel keeps pages that are only partly in the range, so the range is extended to whole pages.

@@ -108,7 +108,9 @@ pub trait File: Send + Sync {
     /// Makes data and length durable (fdatasync).
     fn sync_data(&self) -> io::Result<()>;
     /// Starts writing `length` bytes at `offset` back to the disk without waiting; guarantees nothing.
-    fn start_write_back(&self, offset: u64, length: u64) -> io::Result<()>;
+    fn start_write_back(&self, _offset: u64, _length: u64) -> io::Result<()> {
+        Ok(())
+    }
     /// Cuts or extends (with zeros) to `length` bytes.
     fn set_len(&self, length: u64) -> io::Result<()>;
     /// Reserves disk space up to `length` bytes and extends the file to it with zeros.

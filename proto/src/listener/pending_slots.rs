@@ -13,7 +13,7 @@
 //! - That others get in without delay while several addresses take more than all slots within [`PROOF_QUICK`], again and again.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -21,6 +21,7 @@ use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, sleep_until};
 
 use crate::limits::PROOF_QUICK;
+use crate::networks::Network;
 
 /// A limited number of slots for connections.
 pub struct PendingSlots(Arc<Pool>);
@@ -130,10 +131,7 @@ impl Occupancy {
 
 /// The network of an address. With IPv6, a single machine often has a whole /64.
 pub(super) fn network(of: IpAddr) -> IpAddr {
-    match of {
-        IpAddr::V4(_) => of,
-        IpAddr::V6(of) => Ipv6Addr::from_bits(of.to_bits() & (u128::MAX << 64)).into(),
-    }
+    Network::of(of, 64).prefix().0
 }
 
 /// The slot of one connection. It is free again when this is dropped.

@@ -181,10 +181,6 @@ impl File for Handle {
         Ok(())
     }
 
-    fn start_write_back(&self, _offset: u64, _length: u64) -> io::Result<()> {
-        Ok(())
-    }
-
     fn set_len(&self, length: u64) -> io::Result<()> {
         self.change(|changes| {
             if length < changes.length {
