@@ -9,11 +9,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use bytes::Bytes;
 use gossamer_records::limits::CATALOGUE_SEGMENT_BYTES;
 use gossamer_world::files::{Files, Mode};
 
-use crate::kv::backend::{Backend, BackendError, Batch, FrozenRows};
+use crate::kv::backend::Row;
 use crate::kv::packed;
 
 /// In the catalogue's folder, where all releases ignore it.
@@ -43,25 +42,25 @@ pub(crate) fn make_room(files: &dyn Files, dir: &Path, row_bytes: u64) {
     }
 }
 
-/// A store that adjusts the ballast before each write.
-pub(crate) struct Ballasted {
-    below: Arc<dyn Backend>,
+/// The ballast of one catalogue.
+pub(crate) struct Ballast {
     files: Arc<dyn Files>,
     dir: PathBuf,
     reserve_bytes: u64,
 }
 
-impl Ballasted {
-    /// Creates the ballast in `dir`, the folder of `below`, if there is room for it.
-    pub(crate) fn new(
-        below: Arc<dyn Backend>,
-        files: Arc<dyn Files>,
-        dir: &Path,
-        reserve_bytes: u64,
-    ) -> Self {
-        let store = Ballasted { below, files, dir: dir.to_owned(), reserve_bytes };
-        store.refill();
-        store
+impl Ballast {
+    /// Creates the ballast in `dir`, the folder of the catalogue's store, if there is room for it.
+    pub(crate) fn new(files: Arc<dyn Files>, dir: &Path, reserve_bytes: u64) -> Self {
+        let ballast = Ballast { files, dir: dir.to_owned(), reserve_bytes };
+        ballast.refill();
+        ballast
+    }
+
+    /// Adjusts the ballast just before the store writes `batch`.
+    pub(crate) fn adjust_for(&self, batch: &[Row]) {
+        self.refill();
+        make_room(&*self.files, &self.dir, batch.iter().map(packed::length).sum::<usize>() as u64);
     }
 
     /// Takes at most half of the room, so that the first space that deleting frees goes to uploads.
@@ -80,57 +79,20 @@ impl Ballasted {
     }
 }
 
-impl Backend for Ballasted {
-    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, BackendError> {
-        self.below.get(key)
-    }
-
-    fn write(&self, batch: Batch) -> Result<(), BackendError> {
-        self.refill();
-        make_room(&*self.files, &self.dir, batch.iter().map(packed::length).sum::<usize>() as u64);
-        self.below.write(batch)
-    }
-
-    fn scan(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<(Bytes, Bytes)>, BackendError> {
-        self.below.scan(from, to, limit)
-    }
-
-    fn freeze(&self, from: &'static [u8], to: &'static [u8]) -> Result<FrozenRows<'_>, BackendError> {
-        self.below.freeze(from, to)
-    }
-
-    fn tidy(&self) -> Result<bool, BackendError> {
-        self.below.tidy()
-    }
-
-    fn row_bytes(&self) -> Option<u64> {
-        self.below.row_bytes()
-    }
-
-    fn flush(&self) -> Result<(), BackendError> {
-        self.below.flush()
-    }
-
-    fn write_activity(&self) -> Option<u64> {
-        self.below.write_activity()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use gossamer_world::memory::Memory as MemoryDisk;
 
     use super::*;
-    use crate::kv::memory::Memory;
 
     /// Another program takes all free space several times. The ballast returns only when uploads have room, too.
     #[test]
     fn given_up_in_steps() {
         let (disk, dir, reserve) = (MemoryDisk::new(), Path::new("/"), 512 << 20);
-        let store = Ballasted::new(Arc::new(Memory::default()), Arc::new(disk.clone()), dir, reserve);
+        let ballast = Ballast::new(Arc::new(disk.clone()), dir, reserve);
         let free_after_write = |free| {
             disk.set_capacity(disk.used() + free);
-            store.write(Batch::new()).unwrap();
+            ballast.adjust_for(&[]);
             disk.space(dir).unwrap().free
         };
         assert_eq!([0; 4].map(free_after_write), [MIN_FREE_BYTES; 4]);

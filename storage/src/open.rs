@@ -13,13 +13,13 @@ use gossamer_world::files::Mode;
 
 pub use self::progress::Progress;
 use self::progress::Step;
-use super::ballast::Ballasted;
+use super::ballast::Ballast;
 use super::catalogue::Catalogue;
 use super::changes::Changes;
-use super::changes::feed_first::FeedFirst;
 use super::disks::{DiskError, DiskFiles, Disks};
 use super::extents::{self, ChunkError, Chunks};
 use super::kv::backend::{Backend, BackendError};
+use super::kv::before_write::BeforeWrite;
 use super::kv::gate::Gate;
 use super::kv::memory::Memory;
 use super::kv::runs::on_disk;
@@ -336,8 +336,12 @@ fn open_backend(
     }
     let store = Arc::new(on_disk::open(world, dir)?);
     let changes = Changes::open(world, &dir.join("changes"), log_end);
-    let store = Arc::new(FeedFirst::new(changes.clone(), store));
-    let store = Arc::new(Ballasted::new(store, world.files.clone(), dir, config.reserve_bytes));
+    let ballast = Ballast::new(world.files.clone(), dir, config.reserve_bytes);
+    let feed = changes.clone();
+    let store = Arc::new(BeforeWrite::new(store, move |batch| {
+        ballast.adjust_for(batch);
+        feed.write();
+    }));
     let store: Arc<dyn Backend> = Arc::new(WriteBehind::new(store)?);
     Ok((store, changes))
 }

@@ -5,8 +5,7 @@
 //!
 //! # Layout
 //! - [`piece`]: changes of successive entries, as they are kept and sent
-//! - `files`: the files that store pieces; [`feed_first`]: writes pieces to these files before the catalogue's store gets the rows of the
-//!   same entries
+//! - `files`: the files that store pieces
 //!
 //! # Invariants
 //! - The feed has all changes of the entries from its beginning to its end, each once.
@@ -18,7 +17,6 @@
 //! # What it does not guarantee
 //! - The files are not synced. They are in the folder of the catalogue's store, and are removed with it when it is not trusted.
 
-pub mod feed_first;
 mod files;
 pub mod piece;
 #[cfg(test)]
@@ -221,8 +219,9 @@ impl Changes {
         }
     }
 
-    /// Writes the changes that the files lack. Blocks.
-    fn write(&self) {
+    /// Writes the changes that the files lack. Blocks. Has to precede each write of the catalogue's store, so that its rows are never
+    /// ahead of the feed.
+    pub(crate) fn write(&self) {
         let Some(files) = &self.files else { return };
         let _folder = self.lock_folder();
         let (after, pieces, newest) = {

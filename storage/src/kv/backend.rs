@@ -116,8 +116,7 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::changes::Changes;
-    use crate::changes::feed_first::FeedFirst;
+    use crate::kv::before_write::BeforeWrite;
     use crate::kv::gate::Gate;
     use crate::kv::memory::Memory;
     use crate::kv::runs::Runs;
@@ -129,7 +128,7 @@ mod tests {
         test(Arc::new(Memory::default()));
         test(Gate::new(Arc::new(WriteBehind::new(Arc::new(Memory::default())).unwrap())));
         test(Arc::new(Runs::open(Arc::new(Memory::default())).unwrap()));
-        test(Arc::new(FeedFirst::new(Changes::in_memory(), Arc::new(Memory::default()))));
+        test(Arc::new(BeforeWrite::new(Arc::new(Memory::default()), |_| {})));
         test(Arc::new(SledBackend::open(dir.path()).unwrap()));
     }
 

@@ -1,32 +1,31 @@
-//! A layer above the catalogue's store. It writes the changes of entries to the feed's files before it passes the rows of these entries on.
+//! A layer above a store that runs a function before it passes each batch on.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::Changes;
-use crate::kv::backend::{Backend, BackendError, Batch, FrozenRows};
+use super::backend::{Backend, BackendError, Batch, FrozenRows, Row};
 
-/// A store that writes the feed's files first, so that its rows are never ahead of the feed.
-pub struct FeedFirst {
-    changes: Arc<Changes>,
+/// A store that calls `prepare` with each batch, and only then writes it.
+pub(crate) struct BeforeWrite<F> {
     below: Arc<dyn Backend>,
+    prepare: F,
 }
 
-impl FeedFirst {
+impl<F: Fn(&[Row])> BeforeWrite<F> {
     /// Puts the layer above `below`.
-    pub fn new(changes: Arc<Changes>, below: Arc<dyn Backend>) -> Self {
-        FeedFirst { changes, below }
+    pub(crate) fn new(below: Arc<dyn Backend>, prepare: F) -> Self {
+        BeforeWrite { below, prepare }
     }
 }
 
-impl Backend for FeedFirst {
+impl<F: Fn(&[Row]) + Send + Sync> Backend for BeforeWrite<F> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, BackendError> {
         self.below.get(key)
     }
 
     fn write(&self, batch: Batch) -> Result<(), BackendError> {
-        self.changes.write();
+        (self.prepare)(&batch);
         self.below.write(batch)
     }
 
