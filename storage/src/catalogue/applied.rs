@@ -204,7 +204,41 @@ pub struct AppliedState {
     pub membership: Option<v1::Membership>,
 }
 
+#[derive(Clone, PartialEq, Message)]
+struct EncodedState {
+    #[prost(message, optional, tag = "1")]
+    at: Option<v1::LogId>,
+    #[prost(message, optional, tag = "2")]
+    membership_at: Option<v1::LogId>,
+    #[prost(message, optional, tag = "3")]
+    membership: Option<v1::Membership>,
+    #[prost(bytes = "bytes", tag = "4")]
+    digest: Bytes,
+}
+
 impl AppliedState {
+    /// Encodes the state and the digest of its rows, for the catalogue's store and for the header of a snapshot.
+    pub(crate) fn encode(&self, digest: &[u8; 32]) -> Vec<u8> {
+        let encoded = EncodedState {
+            at: self.at.map(Into::into),
+            membership_at: self.membership_at.map(Into::into),
+            membership: self.membership.clone(),
+            digest: Bytes::copy_from_slice(digest),
+        };
+        encoded.encode_to_vec()
+    }
+
+    /// Decodes what [`AppliedState::encode`] wrote.
+    pub(crate) fn decode(bytes: &[u8]) -> Option<(Self, [u8; 32])> {
+        let encoded = EncodedState::decode(bytes).ok()?;
+        let applied = AppliedState {
+            at: encoded.at.map(Into::into),
+            membership_at: encoded.membership_at.map(Into::into),
+            membership: encoded.membership,
+        };
+        Some((applied, encoded.digest[..].try_into().ok()?))
+    }
+
     /// Returns the node that votes alone, if one does.
     pub(super) fn only_voter(&self) -> Option<u64> {
         let mut voters = self.membership.iter().flat_map(|it| &it.configs).flat_map(|config| &config.ids);

@@ -6,9 +6,7 @@
 
 use std::path::Path;
 
-use bytes::Bytes;
 use gossamer_records::v1;
-use prost::Message;
 
 use super::SnapshotError;
 use crate::catalogue::applied::AppliedState;
@@ -40,18 +38,6 @@ pub struct Meta {
     pub digest: [u8; 32],
 }
 
-#[derive(Clone, PartialEq, Message)]
-struct EncodedMeta {
-    #[prost(message, optional, tag = "1")]
-    at: Option<v1::LogId>,
-    #[prost(message, optional, tag = "2")]
-    membership_at: Option<v1::LogId>,
-    #[prost(message, optional, tag = "3")]
-    membership: Option<v1::Membership>,
-    #[prost(bytes = "bytes", tag = "4")]
-    digest: Bytes,
-}
-
 impl Meta {
     pub(super) fn of(applied: &AppliedState, digest: [u8; 32]) -> Self {
         let AppliedState { at, membership_at, membership } = applied.clone();
@@ -63,23 +49,11 @@ impl Meta {
     }
 
     pub(super) fn encode(&self) -> Vec<u8> {
-        let encoded = EncodedMeta {
-            at: self.at.map(Into::into),
-            membership_at: self.membership_at.map(Into::into),
-            membership: self.membership.clone(),
-            digest: Bytes::copy_from_slice(&self.digest),
-        };
-        encoded.encode_to_vec()
+        self.applied().encode(&self.digest)
     }
 
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
-        let encoded = EncodedMeta::decode(bytes).ok()?;
-        Some(Meta {
-            at: encoded.at.map(Into::into),
-            membership_at: encoded.membership_at.map(Into::into),
-            membership: encoded.membership,
-            digest: encoded.digest[..].try_into().ok()?,
-        })
+        AppliedState::decode(bytes).map(|(applied, digest)| Meta::of(&applied, digest))
     }
 }
 

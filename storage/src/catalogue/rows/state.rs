@@ -2,8 +2,6 @@
 //! snapshot is being installed. These rows are local: they describe this node, not the content of the cluster.
 
 use bytes::Bytes;
-use gossamer_records::v1;
-use prost::Message;
 
 use crate::catalogue::applied::AppliedState;
 use crate::catalogue::digest::Digest;
@@ -16,41 +14,17 @@ pub(in super::super) const MARKS_KEY: Bytes = Bytes::from_static(b"AM");
 /// Key of the row that exists while the rows are being replaced.
 pub(in super::super) const REPLACING_KEY: Bytes = Bytes::from_static(b"A!");
 
-#[derive(Clone, PartialEq, Message)]
-struct EncodedState {
-    #[prost(message, optional, tag = "1")]
-    at: Option<v1::LogId>,
-    #[prost(message, optional, tag = "2")]
-    membership_at: Option<v1::LogId>,
-    #[prost(message, optional, tag = "3")]
-    membership: Option<v1::Membership>,
-    #[prost(bytes = "bytes", tag = "4")]
-    digest: Bytes,
-}
-
 /// Encodes the row of the applied state.
 pub(in super::super) fn encode(applied: &AppliedState, digest: Digest) -> Bytes {
-    let state = EncodedState {
-        at: applied.at.map(Into::into),
-        membership_at: applied.membership_at.map(Into::into),
-        membership: applied.membership.clone(),
-        digest: Bytes::copy_from_slice(&digest.to_bytes()),
-    };
-    state.encode_to_vec().into()
+    applied.encode(&digest.to_bytes()).into()
 }
 
 /// Decodes what [`encode`] wrote. Without a row, nothing is applied.
 pub(in super::super) fn decode(row: Option<Bytes>) -> Result<(AppliedState, Digest), BackendError> {
     let Some(row) = row else { return Ok(Default::default()) };
     let wrong = || BackendError::Row("the applied state".to_owned());
-    let state = EncodedState::decode(row).map_err(|_| wrong())?;
-    let digest = Digest::from_bytes(state.digest[..].try_into().map_err(|_| wrong())?);
-    let applied = AppliedState {
-        at: state.at.map(Into::into),
-        membership_at: state.membership_at.map(Into::into),
-        membership: state.membership,
-    };
-    Ok((applied, digest))
+    let (applied, digest) = AppliedState::decode(&row).ok_or_else(wrong)?;
+    Ok((applied, Digest::from_bytes(&digest)))
 }
 
 /// A digest and the index of the entry at which it was noted.
