@@ -3,13 +3,8 @@
 use tokio::sync::watch;
 
 /// The reason for a failure, if there was one.
+#[derive(Default)]
 pub(crate) struct Fatal(watch::Sender<Option<String>>);
-
-impl Default for Fatal {
-    fn default() -> Self {
-        Fatal(watch::channel(None).0)
-    }
-}
 
 impl Fatal {
     /// Sets the reason. Only the first one is kept, because later ones are its consequences.

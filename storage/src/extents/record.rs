@@ -13,6 +13,7 @@
 //!
 //! Because of the nonce, a record header that a user has stored as the content of a file is never taken for a real one.
 
+use bytes::Buf;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::{CHUNK_BYTES, INLINE_BYTES};
 
@@ -155,15 +156,11 @@ fn record_crc(nonce: u64, header: &[u8]) -> u32 {
 }
 
 fn number32(bytes: &[u8], at: usize) -> u32 {
-    let mut number = [0; 4];
-    number.copy_from_slice(&bytes[at..at + 4]);
-    u32::from_le_bytes(number)
+    (&bytes[at..]).get_u32_le()
 }
 
 fn number64(bytes: &[u8], at: usize) -> u64 {
-    let mut number = [0; 8];
-    number.copy_from_slice(&bytes[at..at + 8]);
-    u64::from_le_bytes(number)
+    (&bytes[at..]).get_u64_le()
 }
 
 #[cfg(test)]
