@@ -98,9 +98,14 @@ impl Chunks {
 
     /// Called when a receiver reports damaged bytes: reads the chunk again from disk, and drops it if it is damaged.
     pub fn suspect(&self, hash: &Hash) -> Result<(), ChunkError> {
+        self.get_if_whole(hash).map(drop)
+    }
+
+    /// Like [`Chunks::get_checked`], but a damaged chunk counts as absent: it was dropped, and is fetched again if it is needed.
+    pub(super) fn get_if_whole(&self, hash: &Hash) -> Result<Option<Bytes>, ChunkError> {
         match self.get_checked(hash) {
-            Ok(_) | Err(ChunkError::Corrupt(_)) => Ok(()),
-            Err(error) => Err(error),
+            Err(ChunkError::Corrupt(_)) => Ok(None),
+            held => held,
         }
     }
 
@@ -139,10 +144,7 @@ impl Chunks {
 
     /// Returns the hashes in one chunk of a hash list, or none if this node lacks it.
     pub fn listed_in(&self, list: &Hash) -> Result<Vec<Hash>, ChunkError> {
-        match self.get_checked(list) {
-            Err(ChunkError::Corrupt(_)) => Ok(Vec::new()),
-            held => Ok(held?.and_then(|content| Hash::list(&content).ok()).unwrap_or_default()),
-        }
+        Ok(self.get_if_whole(list)?.and_then(|content| Hash::list(&content).ok()).unwrap_or_default())
     }
 
     /// Checks a chunk of this extent by [`Chunks::get_from_disk`]. Returns the number of bytes read, or 0 if the chunk has moved or gone.

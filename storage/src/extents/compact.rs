@@ -182,11 +182,9 @@ fn copy(
         // Asking the index where it is would read a random page for each chunk. If it was freed meanwhile, its copy is dead space.
         let whole =
             chunks.disks.read_record(&hash, &from).ok().flatten().filter(|data| Hash::of(data) == hash);
-        let data = match whole.map_or_else(|| chunks.get_checked(&hash), |data| Ok(Some(data))) {
-            Ok(Some(data)) => data,
+        let Some(data) = whole.map_or_else(|| chunks.get_if_whole(&hash), |data| Ok(Some(data)))? else {
             // The record is damaged, and its chunk has been dropped or freed.
-            Ok(None) | Err(ChunkError::Corrupt(_)) => continue,
-            Err(error) => return Err(error),
+            continue;
         };
         let (disk, AppendedRecord(to)) = match to {
             Destination::Same(disk) => {

@@ -17,13 +17,7 @@ pub(crate) fn expand(chunks: &Chunks) -> Result<usize, ChunkError> {
 }
 
 fn process_list(chunks: &Chunks, owner: Owner, list: &Hash) -> Result<bool, ChunkError> {
-    let held = match chunks.get_checked(list) {
-        Ok(held) => held,
-        // The damaged list was dropped and will be fetched again.
-        Err(ChunkError::Corrupt(_)) => None,
-        Err(error) => return Err(error),
-    };
-    let Some(content) = held else {
+    let Some(content) = chunks.get_if_whole(list)? else {
         return Ok(chunks.index.is_being_dereferenced(owner, list)?
             && chunks.index.dereference_lost_list(owner, list)?);
     };
