@@ -4,14 +4,12 @@
 //! - A call that is refused with 4xx has changed nothing, and nothing of it is passed on.
 //! - Reasons to refuse are checked in the order of docs/reference/protocol-drip.md: 413, 415, 401, 403, 400, and then those of the specific call.
 
-use std::collections::HashMap;
 use std::convert::Infallible;
-use std::net::IpAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use gossamer_proto::listener::{Accepted, Bound};
+use gossamer_proto::listener::{Accepted, Bound, ConnectionSlots};
 use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderValue, WWW_AUTHENTICATE};
@@ -23,7 +21,6 @@ use serde::Serialize;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
-use crate::call::lock;
 use crate::client::Neighbour;
 use crate::entry::{If, Key};
 use crate::id::NodeId;
@@ -50,47 +47,17 @@ const MAX_DISCARDED_BYTES: usize = 1 << 20;
 
 /// Serves connections. Never ends.
 pub(crate) async fn serve(node: &Node, bound: &Bound) {
-    let (permits, from) = (Arc::new(Semaphore::new(MAX_CONNECTIONS)), Arc::new(Mutex::new(HashMap::new())));
+    let permits = Arc::new(Semaphore::new(MAX_CONNECTIONS));
+    let address_slots = ConnectionSlots::new(usize::MAX, MAX_CONNECTIONS_PER_ADDRESS);
     loop {
         let Ok(permit) = permits.clone().acquire_owned().await else { return };
         let accepted = bound.accept_plain().await;
-        let Some(slot) = AddressSlot::begin(&from, accepted.from().ip()) else { continue };
+        let Some(slot) = address_slots.take(accepted.from().ip()) else { continue };
         let served = node.clone();
         node.spawn(async move {
             connection(served, accepted).await;
             drop((permit, slot));
         });
-    }
-}
-
-/// Counts one connection towards the limit of its address until it is dropped.
-struct AddressSlot {
-    from: IpAddr,
-    all: Arc<Mutex<HashMap<IpAddr, usize>>>,
-}
-
-impl AddressSlot {
-    /// None if the address has too many connections.
-    fn begin(all: &Arc<Mutex<HashMap<IpAddr, usize>>>, from: IpAddr) -> Option<AddressSlot> {
-        let mut counts = lock(all);
-        let count = counts.entry(from).or_default();
-        if *count >= MAX_CONNECTIONS_PER_ADDRESS {
-            return None;
-        }
-        *count += 1;
-        Some(AddressSlot { from, all: all.clone() })
-    }
-}
-
-impl Drop for AddressSlot {
-    fn drop(&mut self) {
-        let mut counts = lock(&self.all);
-        if let Some(count) = counts.get_mut(&self.from) {
-            *count -= 1;
-            if *count == 0 {
-                counts.remove(&self.from);
-            }
-        }
     }
 }
 
