@@ -178,6 +178,7 @@ impl Outlet {
 }
 
 /// The messages that this broker gets from another one.
+#[derive(Default)]
 pub(super) struct Inlet {
     /// The process of the other broker; 0 until it has said something.
     pub(super) process: u64,
@@ -220,31 +221,10 @@ pub(super) struct Inlet {
 }
 
 impl Inlet {
-    pub(super) fn new() -> Self {
+    pub(super) fn never_heard() -> Self {
         // Answers do not wait for a broker that has never answered: the machine may have an older program.
         let awaited = PendingAnswers { is_given_up: true, ..PendingAnswers::default() };
-        Inlet {
-            process: 0,
-            next: 0,
-            received: 0,
-            is_due: false,
-            is_open: false,
-            is_heard: false,
-            closed: None,
-            is_doubtful: false,
-            is_behind: false,
-            has_missed: false,
-            changes: BTreeMap::new(),
-            number: 0,
-            flushed: 0,
-            awaited,
-            wants_retained: false,
-            has_all_retained: false,
-            has_subscribed: false,
-            is_replaying: false,
-            is_stopping: false,
-            wake: Arc::default(),
-        }
+        Inlet { awaited, ..Inlet::default() }
     }
 
     /// Records the current number of subscribers here for a filter.

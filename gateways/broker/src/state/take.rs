@@ -40,7 +40,7 @@ impl BrokerState {
             self.promote_copies_of(node, now);
         }
         for other in others {
-            self.inlets.entry(*other).or_insert_with(Inlet::new);
+            self.inlets.entry(*other).or_insert_with(Inlet::never_heard);
         }
         self.check_unmet();
     }
@@ -68,7 +68,7 @@ impl BrokerState {
     pub(crate) fn open_inlet(&mut self, node: u64) -> (v1::Want, Arc<Notify>) {
         let changes =
             wishes(self.wanted.keys().map(|filter| (filter.clone(), self.subscriber_count(filter))));
-        let inlet = self.inlets.entry(node).or_insert_with(Inlet::new);
+        let inlet = self.inlets.entry(node).or_insert_with(Inlet::never_heard);
         inlet.is_open = true;
         inlet.changes.clear();
         // The other broker answers only numbers above 0. Its answer shows that it is there, even if no client here has subscribed.
