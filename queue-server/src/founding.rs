@@ -1,7 +1,5 @@
 //! Tracks which cluster this queue server serves, and lets exactly one node found that cluster.
 
-use std::sync::atomic::AtomicBool;
-use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
@@ -32,8 +30,6 @@ pub(crate) struct Founding {
     world: World,
     folder: Arc<Folder>,
     known: Mutex<Option<Cluster>>,
-    /// Whether the cluster is in the folder.
-    known_durably: AtomicBool,
     /// Receives name and id of the cluster once it is in the folder.
     serves: watch::Sender<Option<(String, Bytes)>>,
     /// Held while the folder is written, so that two nodes that ask at the same time cannot both found the cluster.
@@ -68,7 +64,6 @@ impl Founding {
             );
             return Err(RunError::OtherCluster(text));
         }
-        let known_durably = known.is_some();
         serves.send_replace(known.as_ref().map(|ours| (ours.name.clone(), ours.id.clone())));
         let known = match (known, wanted) {
             // The cluster is not yet written to disk, because the token may be a wrong one. The first member that says hello proves it.
@@ -77,9 +72,8 @@ impl Founding {
             }
             (known, _) => known,
         };
-        let known_durably = AtomicBool::new(known_durably);
         let (known, writing) = (Mutex::new(known), tokio::sync::Mutex::new(()));
-        Ok(Founding { world, folder, known, known_durably, serves, writing, may_found, listening_until })
+        Ok(Founding { world, folder, known, serves, writing, may_found, listening_until })
     }
 
     /// The cluster, if it is known.
@@ -97,7 +91,7 @@ impl Founding {
         let _writing = self.writing.lock().await;
         match self.cluster() {
             Some(ours) if ours.id == *id && ours.epoch == epoch => {
-                if !self.known_durably.load(Relaxed) {
+                if self.serves.borrow().is_none() {
                     self.persist(ours).await?;
                 }
                 Ok(false)
@@ -180,7 +174,6 @@ impl Founding {
         );
         self.serves.send_replace(Some((cluster.name.clone(), cluster.id.clone())));
         *self.known.lock().expect("nothing panics while holding it") = Some(cluster);
-        self.known_durably.store(true, Relaxed);
         Ok(())
     }
 }
