@@ -95,13 +95,9 @@ impl Dispatcher {
 
     /// Returns as soon as [`Dispatcher::tick`] has to be called again.
     pub(crate) async fn wait_until_busy(&self) {
-        while self.is_idle() {
+        while self.lock().queues.is_idle() {
             self.woken.notified().await;
         }
-    }
-
-    fn is_idle(&self) -> bool {
-        self.lock().queues.is_idle()
     }
 
     /// Notes that the state of the nodes is requested. Returns whether the nodes already send frequent heartbeats. If not, they will all

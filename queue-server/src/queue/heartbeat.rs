@@ -5,7 +5,7 @@ use gossamer_proto::limits::{BEAT, CALM_AFTER, CALM_BEAT, LEASE, SILENCE};
 use tokio::time::{Duration, Instant};
 
 use super::member::Member;
-use super::{Effect, Queues, SessionId};
+use super::{Effect, Queues};
 
 /// The heartbeat interval that all nodes were given.
 #[derive(Clone, Copy, Debug)]
@@ -72,9 +72,8 @@ impl Queues {
     fn set_heartbeats(&mut self, every: Duration, now: Instant) {
         if self.heartbeats.every != every {
             (self.heartbeats.every, self.heartbeats.since) = (every, now);
-            let sessions: Vec<SessionId> = self.members.keys().copied().collect();
-            self.effects
-                .extend(sessions.into_iter().map(|session| Effect::HeartbeatInterval { session, every }));
+            let sessions = self.members.keys().copied();
+            self.effects.extend(sessions.map(|session| Effect::HeartbeatInterval { session, every }));
         }
     }
 }

@@ -30,15 +30,12 @@ impl ServiceTimes {
 
     /// Returns the time after which a read is offered to a second node.
     pub(super) fn slow(&mut self) -> Duration {
-        if let Some(slow) = self.slow {
-            return slow;
-        }
-        let mut sorted = self.recent.clone();
-        sorted.sort_unstable();
-        let median = sorted.get(sorted.len() / 2).copied().unwrap_or_default();
-        let slow = (median * 2).max(MIN_HEDGE_DELAY);
-        self.slow = Some(slow);
-        slow
+        *self.slow.get_or_insert_with(|| {
+            let mut sorted = self.recent.clone();
+            sorted.sort_unstable();
+            let median = sorted.get(sorted.len() / 2).copied().unwrap_or_default();
+            (median * 2).max(MIN_HEDGE_DELAY)
+        })
     }
 }
 

@@ -339,9 +339,7 @@ impl BrokerState {
         self.send_retained(at, &owed, now);
         // Messages that are already queued or in flight are not sent twice.
         let Some(session) = self.session(at) else { return };
-        let name = |queued: &Queued| (queued.message.source, queued.message.number);
-        let in_flight = session.flight.iter().filter_map(|flight| flight.queued.as_ref());
-        let waiting: BTreeSet<(u64, u64)> = in_flight.chain(&session.queue).map(name).collect();
-        session.retained.retain(|queued| !waiting.contains(&name(queued)));
+        let waiting: BTreeSet<_> = session.unacknowledged().map(|queued| queued.message.id()).collect();
+        session.retained.retain(|queued| !waiting.contains(&queued.message.id()));
     }
 }
