@@ -6,10 +6,9 @@ use gossamer_proto::v1::{self, Code, command};
 
 use super::Lead;
 use super::level::lacks;
-use super::tasks::failed;
-use crate::raft::ProposeError;
+use super::tasks::failed_change;
 use crate::read::backups;
-use crate::steal::answer::{Answer, TOO_OLD, definite};
+use crate::steal::answer::{Answer, definite};
 use crate::storage::catalogue::Applied;
 
 /// Proposes the change, and answers with all jobs.
@@ -37,10 +36,6 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeBackup, term: u64) -> An
         Ok(Applied::Invalid) => {
             definite(Code::Invalid, format!("a cluster has at most {MAX_JOBS} backup jobs, and {NAME_RULE}"))
         }
-        Ok(Applied::TooOld) => definite(Code::Expired, TOO_OLD),
-        Err(error @ ProposeError::Unknown(_)) => {
-            definite(Code::Unknown, format!("whether the backup {name} was changed is unknown: {error}"))
-        }
-        other => failed(other),
+        other => failed_change(other, &format!("the backup {name} was changed")),
     }
 }

@@ -6,11 +6,10 @@ use gossamer_proto::v1::{self, Code, command, outcome};
 use gossamer_proto::{domain, level};
 
 use super::level::lacks;
-use super::tasks::failed;
+use super::tasks::failed_change;
 use super::{Lead, placement};
 use crate::exposure::probe;
-use crate::raft::ProposeError;
-use crate::steal::answer::{Answer, TOO_OLD, definite};
+use crate::steal::answer::{Answer, definite};
 use crate::storage::catalogue::Applied;
 
 /// Checks the new value and proposes it. Each component that uses the setting decides when it takes effect.
@@ -47,11 +46,7 @@ pub(super) async fn configure(lead: &Lead, task: v1::Configure, term: u64) -> An
             }
             Answer::Done(outcome::Kind::Configured(v1::Configured {}))
         }
-        Ok(Applied::TooOld) => definite(Code::Expired, TOO_OLD),
-        Err(error @ ProposeError::Unknown(_)) => {
-            definite(Code::Unknown, format!("whether {} was set is unknown: {error}", task.key))
-        }
-        other => failed(other),
+        other => failed_change(other, &format!("{} was set", task.key)),
     }
 }
 

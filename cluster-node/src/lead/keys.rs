@@ -18,10 +18,9 @@ use gossamer_proto::v1::{self, Code, change_key::Change, command::Kind, outcome}
 use super::Lead;
 use super::clock::median_ms;
 use super::level::lacks;
-use super::tasks::failed;
-use crate::raft::ProposeError;
+use super::tasks::failed_change;
 use crate::rights;
-use crate::steal::answer::{Answer, TOO_OLD, definite, unavailable};
+use crate::steal::answer::{Answer, definite, unavailable};
 use crate::storage::catalogue::Applied;
 
 /// Whether any key has a date on which it ends.
@@ -114,10 +113,6 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
         ),
         Ok(Applied::Invalid) => definite(Code::Invalid, invalid::cause(lead, &asked)),
         Ok(Applied::SealAgain) => unavailable("another key was added a moment ago"),
-        Ok(Applied::TooOld) => definite(Code::Expired, TOO_OLD),
-        Err(error @ ProposeError::Unknown(_)) => {
-            definite(Code::Unknown, format!("whether the key {name} was changed is unknown: {error}"))
-        }
-        other => failed(other),
+        other => failed_change(other, &format!("the key {name} was changed")),
     }
 }

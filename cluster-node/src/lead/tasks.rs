@@ -19,7 +19,7 @@ use crate::neighbours;
 use crate::raft::ProposeError;
 use crate::rights;
 use crate::steal::Claim;
-use crate::steal::answer::{Answer, definite, unavailable};
+use crate::steal::answer::{Answer, TOO_OLD, definite, unavailable};
 use crate::storage::catalogue::Applied;
 
 /// Works on claims concurrently, as many as there are credits, until the channel closes or shutdown.
@@ -136,6 +136,17 @@ async fn mark(lead: &Lead, term: u64) -> Answer {
     let kind = v1::command::Kind::Mark(v1::MarkDigest {});
     match lead.node.proposer.propose(v1::Command { operation: None, kind: Some(kind) }, term).await {
         Ok(Applied::Marked { index }) => Answer::Done(outcome::Kind::Marked(v1::Marked { index })),
+        other => failed(other),
+    }
+}
+
+/// The answer if a client's change has failed in a way that any change can. `done` completes "whether … is unknown".
+pub(super) fn failed_change(result: Result<Applied, ProposeError>, done: &str) -> Answer {
+    match result {
+        Ok(Applied::TooOld) => definite(Code::Expired, TOO_OLD),
+        Err(error @ ProposeError::Unknown(_)) => {
+            definite(Code::Unknown, format!("whether {done} is unknown: {error}"))
+        }
         other => failed(other),
     }
 }

@@ -17,11 +17,11 @@ use gossamer_proto::v1::{self, Code, command, outcome};
 
 use super::level::lacks;
 use super::membership::remove::is_member;
-use super::tasks::failed;
+use super::tasks::failed_change;
 use super::{Lead, queue_servers};
 use crate::access::{renews_token, unrecorded_keys};
 use crate::raft::ProposeError;
-use crate::steal::answer::{Answer, TOO_OLD, definite, unavailable};
+use crate::steal::answer::{Answer, definite, unavailable};
 use crate::storage::catalogue::Applied;
 
 /// Whether a removed machine knows the token, as the log has it.
@@ -161,11 +161,7 @@ pub(super) async fn renew(lead: &Lead, task: v1::RenewToken, term: u64) -> Answe
     {
         Ok(Applied::Configured) => renewed(lead).await,
         Ok(Applied::SealAgain) => unavailable("the token was replaced a moment ago"),
-        Ok(Applied::TooOld) => definite(Code::Expired, TOO_OLD),
-        Err(error @ ProposeError::Unknown(_)) => {
-            definite(Code::Unknown, format!("whether the token was replaced is unknown: {error}"))
-        }
-        other => failed(other),
+        other => failed_change(other, "the token was replaced"),
     }
 }
 

@@ -10,9 +10,8 @@ use gossamer_proto::{date, level};
 use crate::lead::Lead;
 use crate::lead::clock::median_ms;
 use crate::lead::level::lacks;
-use crate::lead::tasks::failed;
-use crate::raft::ProposeError;
-use crate::steal::answer::{Answer, TOO_OLD, definite, unavailable};
+use crate::lead::tasks::failed_change;
+use crate::steal::answer::{Answer, definite, unavailable};
 use crate::storage::catalogue::Applied;
 use crate::storage::catalogue::logins::{Refusal, changed};
 
@@ -41,11 +40,7 @@ pub(super) async fn change(
             refusal(lead, &change).unwrap_or_else(|| unavailable("the key was changed a moment ago"))
         }
         Ok(Applied::Denied) => definite(Code::Refused, "the right to do this was taken back a moment ago"),
-        Ok(Applied::TooOld) => definite(Code::Expired, TOO_OLD),
-        Err(error @ ProposeError::Unknown(_)) => {
-            definite(Code::Unknown, format!("whether it was done is unknown: {error}"))
-        }
-        other => failed(other),
+        other => failed_change(other, "it was done"),
     }
 }
 

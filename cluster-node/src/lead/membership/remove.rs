@@ -11,11 +11,11 @@ use tokio::time::Instant;
 use super::survey;
 use super::voters::Situation;
 use crate::lead::level::{lacks, rising};
-use crate::lead::tasks::failed;
+use crate::lead::tasks::failed_change;
 use crate::lead::token::{self, Exposure};
 use crate::lead::{Lead, placement};
-use crate::raft::{ProposeError, View};
-use crate::steal::answer::{Answer, TOO_OLD, definite, unavailable};
+use crate::raft::View;
+use crate::steal::answer::{Answer, definite, unavailable};
 use crate::storage::catalogue::Applied;
 use crate::storage::kv::backend::BackendError;
 
@@ -209,12 +209,7 @@ async fn mark(lead: &Lead, task: &v1::RemoveNode, operation: v1::Operation, term
         Ok(Applied::Retired { .. }) => None,
         Ok(Applied::NotFound) => Some(definite(Code::NotFound, format!("there is no node {}", task.node))),
         Ok(Applied::LastNode) => Some(refuse_last_node(task.node)),
-        Ok(Applied::TooOld) => Some(definite(Code::Expired, TOO_OLD)),
-        Err(error @ ProposeError::Unknown(_)) => Some(definite(
-            Code::Unknown,
-            format!("whether node {} is to leave is unknown: {error}", task.node),
-        )),
-        other => Some(failed(other)),
+        other => Some(failed_change(other, &format!("node {} is to leave", task.node))),
     }
 }
 

@@ -12,11 +12,10 @@ use gossamer_proto::v1::{self, Code, command::Kind, outcome, subscription::Targe
 use super::hook;
 use crate::lead::Lead;
 use crate::lead::level::lacks;
-use crate::lead::tasks::failed;
+use crate::lead::tasks::failed_change;
 use crate::neighbours::check_circle;
-use crate::raft::ProposeError;
 use crate::rights;
-use crate::steal::answer::{Answer, TOO_OLD, definite, unavailable};
+use crate::steal::answer::{Answer, definite, unavailable};
 use crate::storage::catalogue::Applied;
 use crate::storage::catalogue::client_keys::ClientKeys;
 
@@ -67,11 +66,7 @@ pub(in crate::lead) async fn change(lead: &Lead, task: v1::ChangeSubscription, t
         Ok(Applied::Denied) => definite(Code::Refused, "the right to do this was taken back a moment ago"),
         Ok(Applied::Invalid) => definite(Code::Invalid, why_invalid(lead, &added).await),
         Ok(Applied::SealAgain) => unavailable("another one was added a moment ago"),
-        Ok(Applied::TooOld) => definite(Code::Expired, TOO_OLD),
-        Err(error @ ProposeError::Unknown(_)) => {
-            definite(Code::Unknown, format!("whether this was done is unknown: {error}"))
-        }
-        other => failed(other),
+        other => failed_change(other, "this was done"),
     }
 }
 
