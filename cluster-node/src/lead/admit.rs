@@ -51,10 +51,7 @@ pub(super) async fn admit(lead: &Lead, join: v1::Join, term: u64) -> Answer {
     }
     let admitted = match before {
         Some((before, true)) => Ok(before),
-        _ => {
-            let kind = v1::command::Kind::Admit(admit);
-            lead.node.proposer.propose(v1::Command { operation: None, kind: Some(kind) }, term).await
-        }
+        _ => lead.propose(v1::command::Kind::Admit(admit), term).await,
     };
     drop(admitting);
     // A raise whose outcome was unknown may have been applied just before the admission.

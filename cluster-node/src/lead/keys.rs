@@ -41,7 +41,7 @@ pub(super) async fn end_due(lead: &Lead, term: u64) {
     for (number, key) in due {
         let name = key.record.name.clone();
         let end = Kind::EndKey(v1::EndKey { name: name.clone(), number: *number });
-        match lead.node.proposer.propose(v1::Command { operation: None, kind: Some(end) }, term).await {
+        match lead.propose(end, term).await {
             Ok(Applied::Configured) => tracing::info!(name, "a key has ended, because its date has come"),
             other => tracing::info!(name, ?other, "a key is yet to be ended, because its date has come"),
         }

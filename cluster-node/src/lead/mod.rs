@@ -49,8 +49,10 @@ use tokio_util::sync::CancellationToken;
 
 use crate::context::NodeContext;
 use crate::neighbours::Neighbours;
+use crate::raft::ProposeError;
 use crate::report::Reporter;
 use crate::steal::Claim;
+use crate::storage::catalogue::Applied;
 use crate::write;
 use mounts::Renewals;
 use stuck_uploads::StuckUploads;
@@ -102,6 +104,15 @@ impl Lead {
     fn leading_term(&self) -> Option<u64> {
         let view = self.node.view.borrow();
         view.leading.then_some(view.term)
+    }
+
+    /// Proposes a command that belongs to no operation of a client.
+    fn propose(
+        &self,
+        kind: v1::command::Kind,
+        term: u64,
+    ) -> impl Future<Output = Result<Applied, ProposeError>> {
+        self.node.proposer.propose(v1::Command { operation: None, kind: Some(kind) }, term)
     }
 
     /// Returns the time on which most voters agree, if there is one.

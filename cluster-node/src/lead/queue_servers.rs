@@ -89,9 +89,9 @@ async fn record(lead: &Lead, servers: &[v1::AddQueueServer], term: u64) -> Resul
         access.queue_servers().iter().all(|known| known.machine_key != server.machine_key)
     };
     for add in servers.iter().filter(|add| add.server.as_ref().is_some_and(is_new)) {
-        let kind = Some(command::Kind::AddQueueServer(add.clone()));
+        let kind = command::Kind::AddQueueServer(add.clone());
         // After a recovery this process may be ahead of the log, so a server that is left out must not hold up a replacement.
-        let applied = lead.node.proposer.propose(v1::Command { operation: None, kind }, term).await?;
+        let applied = lead.propose(kind, term).await?;
         if !matches!(applied, Applied::Configured) {
             tracing::debug!(?applied, "a queue server was not recorded");
         }

@@ -134,7 +134,7 @@ fn with_requester(lead: &Lead, by: u64, mut task: task::Kind) -> task::Kind {
 
 async fn mark(lead: &Lead, term: u64) -> Answer {
     let kind = v1::command::Kind::Mark(v1::MarkDigest {});
-    match lead.node.proposer.propose(v1::Command { operation: None, kind: Some(kind) }, term).await {
+    match lead.propose(kind, term).await {
         Ok(Applied::Marked { index }) => Answer::Done(outcome::Kind::Marked(v1::Marked { index })),
         other => failed(other),
     }

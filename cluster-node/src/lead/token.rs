@@ -65,7 +65,7 @@ pub(super) async fn after_removal(lead: &Lead, term: u64) {
             return tracing::info!(%error, "the token is yet to be replaced, because the log lacks keys");
         }
     };
-    match lead.node.proposer.propose(v1::Command { operation: None, kind: Some(command) }, term).await {
+    match lead.propose(command, term).await {
         Ok(Applied::Configured) => {
             tracing::info!("the token was replaced, because a removed machine knows it");
         }
@@ -84,7 +84,7 @@ async fn record_heard_keys(lead: &Lead, term: u64) -> Result<(), ProposeError> {
     for (node, storage_id) in members.map_err(|error| ProposeError::Refused(error.to_string()))? {
         if let Some(machine_key) = keys.remove(&node) {
             let admit = command::Kind::Admit(v1::Admit { storage_id, machine_key, ..Default::default() });
-            lead.node.proposer.propose(v1::Command { operation: None, kind: Some(admit) }, term).await?;
+            lead.propose(admit, term).await?;
         }
     }
     Ok(())

@@ -11,7 +11,6 @@ use tokio_util::sync::CancellationToken;
 use super::Lead;
 use super::idle_collects::{Activity, COLLECTS_AFTER_CHANGE, IdleCollects};
 use crate::raft::ProposeError;
-use crate::storage::catalogue::Applied;
 
 /// Shortest and longest time between two checks. Within these bounds, the time is a fiftieth of the Expire or Collect interval, whichever
 /// is shorter.
@@ -91,10 +90,10 @@ impl Upkeep {
             // Noted before the proposal, whatever its outcome: two Expires in quick succession would forget
             // operations that are only seconds old.
             (self.expired, self.closed_operations) = (Instant::now(), remembered);
-            propose(lead, kind, term).await?;
+            lead.propose(kind, term).await?;
         } else if lead.node.catalogue.level() >= level::QUICK_SWEEPS {
             for _ in (0..SWEEPS_PER_CHECK).take_while(|_| lead.node.catalogue.has_expired_operations()) {
-                propose(lead, command::Kind::Expire(v1::Expire { generation }), term).await?;
+                lead.propose(command::Kind::Expire(v1::Expire { generation }), term).await?;
             }
         }
         Ok(())
@@ -119,7 +118,7 @@ impl Upkeep {
                 .admit(Activity { applied_index, released_bytes: lead.node.chunks.index.released_bytes() })
             {
                 let number = lead.node.catalogue.collect_number() + 1;
-                propose(lead, command::Kind::Collect(v1::Collect { number }), term).await?;
+                lead.propose(command::Kind::Collect(v1::Collect { number }), term).await?;
             }
         }
         Ok(())
@@ -161,8 +160,4 @@ impl Upkeep {
         let voters = lead.node.view.borrow().voters.clone();
         lead.reports(&voters).await.iter().any(|report| report.needs_collect)
     }
-}
-
-async fn propose(lead: &Lead, kind: command::Kind, term: u64) -> Result<Applied, ProposeError> {
-    lead.node.proposer.propose(v1::Command { operation: None, kind: Some(kind) }, term).await
 }

@@ -46,8 +46,8 @@ pub(super) async fn await_level(lead: &Lead) -> Answer {
 
 /// Proposes a change of the leader's own, and returns what it has released.
 async fn propose(lead: &Lead, kind: Kind, term: u64) -> Result<v1::Released, ProposeError> {
-    let kind = Some(command::Kind::History(v1::HistoryChange { kind: Some(kind) }));
-    Ok(match lead.node.proposer.propose(v1::Command { operation: None, kind }, term).await? {
+    let kind = command::Kind::History(v1::HistoryChange { kind: Some(kind) });
+    Ok(match lead.propose(kind, term).await? {
         Applied::Released(released) => *released,
         _ => v1::Released::default(),
     })

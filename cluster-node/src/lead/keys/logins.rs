@@ -152,8 +152,8 @@ pub(in crate::lead) async fn end_due(lead: &Lead, term: u64) {
             continue;
         }
         let (name, change) = (&key.record.name, Some(Change::End(v1::EndChildKeys { ids })));
-        let kind = Some(Kind::ChangeLogin(v1::ChangeLogin { name: name.clone(), now_ms, change }));
-        if let Err(error) = lead.node.proposer.propose(v1::Command { operation: None, kind }, term).await {
+        let kind = Kind::ChangeLogin(v1::ChangeLogin { name: name.clone(), now_ms, change });
+        if let Err(error) = lead.propose(kind, term).await {
             tracing::info!(name, %error, "expired login sessions are yet to be ended");
         }
     }

@@ -26,14 +26,14 @@ impl Founder {
         let members = members.map_err(|error| ProposeError::Refused(error.to_string()))?;
         if !members.iter().any(|(node, _)| *node == FOUNDER) {
             let storage_id = lead.reporter.latest().borrow().storage_id.clone();
-            let kind = Some(command::Kind::Admit(v1::Admit {
+            let kind = command::Kind::Admit(v1::Admit {
                 storage_id,
                 founder: true,
                 capacity: lead.node.config.children,
                 // The level may not have keys yet. The founder shows its key like every other member.
                 machine_key: Bytes::new(),
-            }));
-            lead.node.proposer.propose(v1::Command { operation: None, kind }, term).await?;
+            });
+            lead.propose(kind, term).await?;
         }
         self.noted = true;
         Ok(())

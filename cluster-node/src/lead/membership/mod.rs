@@ -183,16 +183,16 @@ fn unreadable(error: BackendError) -> ProposeError {
 /// Marks nodes as removed because their folders have come back under other ids: no node will ever answer under the old ids again.
 async fn retire(lead: &Lead, term: u64, nodes: Vec<u64>) -> Result<(), ProposeError> {
     for node in nodes {
-        let kind = Some(command::Kind::Retire(v1::Retire { node, ..v1::Retire::default() }));
-        lead.node.proposer.propose(v1::Command { operation: None, kind }, term).await?;
+        let kind = command::Kind::Retire(v1::Retire { node, ..v1::Retire::default() });
+        lead.propose(kind, term).await?;
     }
     Ok(())
 }
 
 /// Proposes an entry that changes nothing, and returns its index once it is applied on this node.
 pub(super) async fn mark(lead: &Lead, term: u64) -> Result<u64, ProposeError> {
-    let kind = Some(command::Kind::Mark(v1::MarkDigest {}));
-    match lead.node.proposer.propose(v1::Command { operation: None, kind }, term).await? {
+    let kind = command::Kind::Mark(v1::MarkDigest {});
+    match lead.propose(kind, term).await? {
         Applied::Marked { index } => Ok(index),
         other => Err(ProposeError::Unknown(format!("a mark was applied as {other:?}"))),
     }

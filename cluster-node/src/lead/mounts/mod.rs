@@ -213,8 +213,8 @@ async fn end_after(lead: &Lead, id: u64, silence: Duration, term: u64) {
         && lead.leading_term() == Some(term)
         && lead.renewals.with(term, id, |mount| mount.condemn_after(silence)) == Some(true)
     {
-        let kind = Some(command::Kind::Mount(v1::MountChange { kind: Some(mount_change::Kind::End(id)) }));
-        match lead.node.proposer.propose(v1::Command { operation: None, kind }, term).await {
+        let kind = command::Kind::Mount(v1::MountChange { kind: Some(mount_change::Kind::End(id)) });
+        match lead.propose(kind, term).await {
             Ok(_) => {
                 tracing::info!(machine = session.machine, folder = session.folder, "ended a silent mount")
             }

@@ -194,8 +194,7 @@ async fn end_gathering(
 
 async fn propose(lead: &Lead, placement: Placement, term: u64) -> Result<u64, Unplaced> {
     tracing::info!(copies = placement.copies, shards = ?placement.shard_counts(), "changing the placement");
-    let command = v1::Command { operation: None, kind: Some(command::Kind::SetPlacement(placement)) };
-    match lead.node.proposer.propose(command, term).await? {
+    match lead.propose(command::Kind::SetPlacement(placement), term).await? {
         Applied::Configured => Ok(lead.node.catalogue.placement().index),
         _ => Err(Unplaced::Changing),
     }

@@ -274,8 +274,7 @@ impl<'a> Workers<'a> {
             self.saved_at = Instant::now();
             let progress = part.iter().map(|(_, progress)| progress.clone()).collect();
             let kind = command::Kind::NoteProgress(v1::NoteProgress { progress });
-            let command = v1::Command { operation: None, kind: Some(kind) };
-            match self.lead.node.proposer.propose(command, self.term).await {
+            match self.lead.propose(kind, self.term).await {
                 Ok(Applied::Configured) => {
                     part.iter().for_each(|(progress_tracker, progress)| {
                         progress_tracker.set_saved(progress.clone())
