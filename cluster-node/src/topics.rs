@@ -44,11 +44,7 @@ pub(crate) struct Topics {
 }
 
 /// Makes a broker part of the cluster until this node stops.
-pub(crate) async fn run(broker: Broker, topics: Topics, shutdown: CancellationToken) {
-    stay(broker, Arc::new(topics), shutdown).await;
-}
-
-async fn stay(broker: Broker, cluster: Arc<dyn Cluster>, shutdown: CancellationToken) {
+pub(crate) async fn run(broker: Broker, cluster: Arc<dyn Cluster>, shutdown: CancellationToken) {
     broker.join(Some(cluster));
     let _joined = LeaveOnDrop(broker);
     shutdown.cancelled().await;
@@ -256,7 +252,7 @@ mod tests {
         let channels = Channels::new(&world, Trust::Loopback);
         let cluster: Arc<dyn Cluster> = Arc::new(StaticPeers::new(1, BTreeMap::new(), channels));
         let held = Arc::downgrade(&cluster);
-        let task = tokio::spawn(stay(broker.clone(), cluster, CancellationToken::new()));
+        let task = tokio::spawn(run(broker.clone(), cluster, CancellationToken::new()));
         yield_now().await;
         assert!(held.upgrade().is_some());
         task.abort();
