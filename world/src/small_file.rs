@@ -19,7 +19,7 @@ use crate::{Random, World};
 /// Maximum number of bytes that [`read`] returns.
 pub const TEXT_BYTES: usize = 4096;
 
-/// Who may use a file.
+/// The permissions of a replaced file.
 #[derive(Clone, Debug)]
 pub enum Access {
     /// Only its owner.
