@@ -115,7 +115,9 @@ async fn live(
     }
     let opening = open::Config::from(&config);
     let progress = opening.progress.clone();
-    let storage = admission.reporting(&progress, Box::pin(open::storage(opening, folder))).await?;
+    let opening = admission.reporting(&progress, Box::pin(open::storage(opening, folder)));
+    let (storage, early) = begin::search_during(&admission, opening).await;
+    let storage = storage?;
     // If the log was set aside, the node has a new identity.
     let admission = AdmissionClient { identity: folder.identity().clone(), ..admission };
     let as_barred = |member: &Member| BarredNode {
@@ -126,7 +128,9 @@ async fn live(
     let member = match folder.identity().member.clone() {
         Some(member) => {
             let detector = SetBackDetector::new(folder, &storage, &member, &admission);
-            if let Some(lacks) = begin::begin(&config, &storage, &member, &admission, &detector).await? {
+            if let Some(lacks) =
+                begin::begin(&config, &storage, &member, &admission, &detector, early).await?
+            {
                 drop((control, data));
                 let barred = suspend(&config, folder, &storage, lacks).await?;
                 drop(detector);

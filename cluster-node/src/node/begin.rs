@@ -13,6 +13,7 @@
 use std::io;
 use std::time::Duration;
 
+use futures_util::future::join;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
@@ -31,6 +32,37 @@ const TERMS_PER_SECOND: u64 = 65_536;
 /// urgently need this node.
 const RECALL_TIMEOUT: Duration = Duration::from_millis(300);
 
+/// What the search for a leader has found while the folder was opened.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum EarlySearch {
+    /// The latest whole search found no leader, so [`begin`] need not wait for another one.
+    NoLeader,
+    /// The opening was over sooner, or a queue server had an answer. That is not kept, because it may be old by now.
+    Undecided,
+}
+
+/// Runs `opening`, and looks for a leader meanwhile. Finding none takes a second, and so does opening a large folder.
+pub(super) async fn search_during<T>(
+    admission: &AdmissionClient,
+    opening: impl Future<Output = T>,
+) -> (T, EarlySearch) {
+    let mut found = EarlySearch::Undecided;
+    let Some(member) = &admission.identity.member else { return (opening.await, found) };
+    let silent = watch::Sender::default();
+    let search = async {
+        while let Ok(LeaderSearch::NoLeader) = admission.admits(member, false).await {
+            found = EarlySearch::NoLeader;
+        }
+        found = EarlySearch::Undecided;
+    };
+    let opened = tokio::select! {
+        biased;
+        opened = opening => opened,
+        ((), never) = Box::pin(join(search, admission.consult(member, &silent))) => match never {},
+    };
+    (opened, found)
+}
+
 /// Returns what the folder lacks if it was set back. The node must then not take part.
 pub(super) async fn begin(
     config: &Config,
@@ -38,6 +70,7 @@ pub(super) async fn begin(
     member: &Member,
     admission: &AdmissionClient,
     detector: &SetBackDetector,
+    early: EarlySearch,
 ) -> Result<Option<Lacks>, RunError> {
     let unreadable = |error: io::Error| RunError::Failed(format!("the log: {error}"));
     let vote = promised::vote(&storage.log).map_err(unreadable)?;
@@ -48,6 +81,9 @@ pub(super) async fn begin(
     let silent = watch::Sender::default();
     let is_removed = storage.catalogue.has_removed(member.node_id);
     let admitted = async {
+        if early == EarlySearch::NoLeader && !is_removed {
+            return Ok(LeaderSearch::NoLeader);
+        }
         let led = admission.admits(member, is_removed).await?;
         if led == LeaderSearch::OwnEpoch {
             // Queue servers that answer later tell the running node.
@@ -77,4 +113,49 @@ pub(super) async fn begin(
         }
     }
     Ok(None)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use gossamer_proto::channel::Channels;
+    use gossamer_world::World;
+    use tokio::time::sleep;
+    use tokio_util::sync::CancellationToken;
+
+    use super::*;
+    use crate::enter::recall::VoterMemory;
+    use crate::folder::Folder;
+    use crate::net::own_address::OwnAddress;
+
+    /// "No leader" counts only after a whole search, and only if no later search has ended otherwise.
+    #[tokio::test(start_paused = true)]
+    async fn early_search() {
+        let dir = tempfile::tempdir().unwrap();
+        let config = Config::new(World::real(), Vec::new(), String::new());
+        let mut folder = Folder::open(&config.world, dir.path()).unwrap();
+        let (cluster_id, cluster_name) = (vec![7; 16].into(), "lab".to_owned());
+        folder.enter(Member { cluster_id, cluster_name, node_id: 3, founder: false, epoch: 0 }).unwrap();
+        let admission = AdmissionClient {
+            channels: Channels::new(&config.world, config.trust.clone()),
+            queues: config.queues.clone(),
+            identity: folder.identity().clone(),
+            process: vec![1; 16].into(),
+            own_address: OwnAddress::new(config.advertise.clone(), 1, 2),
+            capacity: 0,
+            highest: 1,
+            memory: Arc::new(VoterMemory::open(&config.world, dir.path()).await),
+            shutdown: CancellationToken::new(),
+        };
+        let wait = |ms| sleep(Duration::from_millis(ms));
+        assert_eq!(search_during(&admission, wait(900)).await.1, EarlySearch::Undecided);
+        assert_eq!(search_during(&admission, wait(1500)).await.1, EarlySearch::NoLeader);
+        let interrupted = async {
+            wait(1500).await;
+            admission.shutdown.cancel();
+            wait(1).await;
+        };
+        assert_eq!(search_during(&admission, interrupted).await.1, EarlySearch::Undecided);
+    }
 }
