@@ -100,6 +100,9 @@ pub fn prefix_end(prefix: &[u8]) -> Bytes {
 
 /// Sorts the rows of a batch by key, and keeps the last one of each key.
 pub(super) fn sorted(mut batch: Batch) -> Batch {
+    if batch.is_sorted_by(|one, next| one.0 < next.0) {
+        return batch;
+    }
     batch.reverse();
     batch.sort_by(|one, other| one.0.cmp(&other.0));
     batch.dedup_by(|earlier, last| earlier.0 == last.0);

@@ -17,8 +17,9 @@ use bytes::Bytes;
 use gossamer_records::limits::{STOP, WRITE_BEHIND_BYTES};
 
 use self::recent::PendingWrites;
-use super::backend::{Backend, BackendError, Batch, FrozenRows, PROGRESS_KEY, sorted};
+use super::backend::{Backend, BackendError, Batch, FrozenRows, PROGRESS_KEY};
 use super::gaps::{Gaps, MIN_GAP_TOMBSTONES};
+use super::newest_rows::NewestRows;
 use super::overlay;
 use super::packed::Packed;
 
@@ -217,11 +218,12 @@ impl WriteBuffer {
         let oldest = state.recent.oldest(most);
         state.is_writing_back = true;
         drop(state);
-        let rows: Batch = oldest.iter().flat_map(|batch| batch.offsets().map(|at| batch.row(at))).collect();
-        let progress = rows.iter().rfind(|(key, _)| *key == PROGRESS_KEY).map(|(_, value)| value.clone());
+        let batches = oldest.len();
+        let rows: Batch = NewestRows::of(oldest, |_| true).collect();
+        let progress = rows.iter().find(|(key, _)| *key == PROGRESS_KEY).map(|(_, value)| value.clone());
         let outcome = self.below.write(rows);
         if outcome.is_ok() {
-            self.forget(oldest.len());
+            self.forget(batches);
         }
         let mut state = self.state();
         state.is_writing_back = false;
@@ -321,10 +323,7 @@ impl Backend for WriteBehind {
         // Taken first: a batch that is dropped from memory meanwhile is then seen twice, instead of never.
         let waiting = self.shared.state().recent.oldest(usize::MAX);
         // Sorted when the first row is read, because writers wait during this call.
-        let writes = iter::once_with(move || {
-            let rows = waiting.iter().flat_map(|batch| batch.offsets().map(|at| batch.row(at)));
-            sorted(rows.filter(|(key, _)| (from..to).contains(&&key[..])).collect())
-        });
+        let writes = iter::once_with(move || NewestRows::of(waiting, |key| (from..to).contains(&key)));
         Ok(overlay::frozen(self.shared.below.freeze(from, to)?, writes.flatten()))
     }
 
