@@ -103,6 +103,8 @@ mod verify;
 mod volumes;
 mod watch;
 
+#[cfg(feature = "servers")]
+use std::path::Path;
 use std::sync::Arc;
 
 use futures_util::FutureExt;
@@ -218,6 +220,16 @@ async fn client(common: &Common) -> Result<Client, Failure> {
         Some(cluster) => Ok(other_clusters::place(common, Some(cluster)).await?.client),
         None => own_client(common).await,
     }
+}
+
+/// As [`client`], for a command that may name this machine's data folder, in which the token is.
+#[cfg(feature = "servers")]
+async fn client_of_folder(common: &Common, dir: Option<&Path>) -> Result<Client, Failure> {
+    if dir.is_none() || common.cluster.is_some() {
+        return client(common).await;
+    }
+    let whereabouts::ClusterAccess { queues, trust } = whereabouts::cluster_of_folder(common, dir).await?;
+    client_of(common, queues, trust)
 }
 
 /// A client for the cluster that the options name, or that is on the LAN.

@@ -64,7 +64,7 @@ pub(super) async fn list(common: &Common, access: &BackupAccess) -> Result<(), F
         if common.json {
             show::json(&row)?;
         }
-        let every = row.every_ms.map(|ms| humantime::format_duration(Duration::from_millis(ms)).to_string());
+        let every = row.every_ms.map(size::retention);
         let time = policy.as_ref().and_then(|policy| policy.time.as_ref());
         let every =
             every.map(|every| time.map_or_else(|| every.clone(), |time| format!("{every} at {time}")));

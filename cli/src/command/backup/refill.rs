@@ -19,7 +19,7 @@ use serde::Serialize;
 
 use super::opened::Opened;
 use crate::args::{BackupAccess, Common};
-use crate::command::client;
+use crate::command::client_of_folder;
 use crate::failure::{FAILED, Failure};
 use crate::failures;
 use crate::show::progress::Bar;
@@ -45,7 +45,7 @@ pub(super) async fn run(common: &Common, target: &str, access: &BackupAccess) ->
     let (opened, repository) = Opened::typed(common, target, access).await?;
     // This fails if the key is wrong, or if this is no target.
     let repository = opened.blocking("listing", move || repository.backups().map(|_| repository)).await?;
-    let client = client(common).await?;
+    let client = client_of_folder(common, access.dir.as_deref()).await?;
     let (cluster, mut refilled) = (Unreadable(&client), Refilled::default());
     let mut wanted = cluster.list_chunks().await?;
     if !wanted.is_empty() {

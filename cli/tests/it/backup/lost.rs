@@ -33,7 +33,7 @@ fn await_health(clients: &Clients<'_>, is_healthy: bool, concern: &str) -> Value
 /// The only machine loses all its chunks. Each file comes back in another way, or is given up.
 #[test]
 fn all_chunks_of_one_machine() {
-    let Some(hosts) = Hosts::on_loopback(1) else { return };
+    let Some(hosts) = Hosts::on_loopback(2) else { return };
     let clients = hosts.found("h1", "lab");
     let local = path(&hosts, "h1", "local");
     fs::create_dir(&local).unwrap();
@@ -49,7 +49,12 @@ fn all_chunks_of_one_machine() {
     let key = clients.run("h1", &["key", "add", "app", "--own", "copied/"]).ok().text();
     let versions = || clients.run("h1", &["ls", "saved/", "--json"]).ok().text();
     let before = versions();
-    backup(&hosts, &clients, &["refill"], &[]).ok();
+    // h2 has neither a token nor a default data folder.
+    let [usb, data] = ["usb", "data"].map(|name| path(&hosts, "h1", name));
+    let access = ["--key-file", &path(&hosts, "h1", "key"), "--dir", &data];
+    for words in [&["refill", &usb][..], &["put", &usb, "other/"]] {
+        hosts.run("h2", &[&["gossamer", "backup"], words, &access].concat()).ok();
+    }
 
     hosts.end("h1");
     fs::remove_dir_all(hosts.path("h1").join("data/extents")).unwrap();

@@ -35,7 +35,7 @@ use super::names::tell_names;
 use super::opened::Opened;
 use super::selection::{Scope, Selection};
 use crate::args::{BackupPut, Common};
-use crate::command::client;
+use crate::command::client_of_folder;
 use crate::copier::say;
 use crate::failure::{Failure, USAGE};
 use crate::failures::{self, FailureJson};
@@ -76,7 +76,7 @@ pub(super) async fn run(common: &Common, put: BackupPut) -> Result<(), Failure> 
         (false, false) => Reach::Missing,
     };
     let target = Opened::typed(common, &put.target, &put.access).await?;
-    let client = client(common).await?;
+    let client = client_of_folder(common, put.access.dir.as_deref()).await?;
     let selection = Selection::read(common, target, put.which.at.as_deref(), &put.name).await?;
     let mut failures = Failures::default();
     match selection.gap() {
