@@ -32,26 +32,23 @@ pub(super) struct LargeFile {
     bytes: u64,
 }
 
-/// The user's file, or a new one in which every MiB differs.
-pub(super) async fn prepare(
-    narrator: &Narrator,
-    dir: &Path,
-    file: Option<PathBuf>,
-) -> Result<LargeFile, Failure> {
-    if let Some(path) = file {
-        let bytes = std::fs::metadata(&path)
-            .map_err(|error| broken(format_args!("{}: {error}", path.display())))?
-            .len();
-        if bytes < 8 * MIB as u64 {
-            return Err(broken(format_args!(
-                "{} has {}; use one of at least 8 MiB (up to {}, a file is not uploaded in chunks)",
-                path.display(),
-                size::bytes(bytes),
-                size::bytes(INLINE_BYTES as u64)
-            )));
-        }
-        return Ok(LargeFile { path, bytes });
+/// The user's file, unless it is too small to kill the leader in the middle of it.
+pub(super) fn check(path: PathBuf) -> Result<LargeFile, Failure> {
+    let bytes =
+        std::fs::metadata(&path).map_err(|error| broken(format_args!("{}: {error}", path.display())))?.len();
+    if bytes < 8 * MIB as u64 {
+        return Err(broken(format_args!(
+            "{} has {}; use one of at least 8 MiB (up to {}, a file is not uploaded in chunks)",
+            path.display(),
+            size::bytes(bytes),
+            size::bytes(INLINE_BYTES as u64)
+        )));
     }
+    Ok(LargeFile { path, bytes })
+}
+
+/// Makes a file in which every MiB differs.
+pub(super) fn make(narrator: &Narrator, dir: &Path) -> Result<LargeFile, Failure> {
     let path = dir.join("large");
     let mut file = File::create(&path).map_err(broken)?;
     for number in 0..DEFAULT_BYTES / MIB as u64 {

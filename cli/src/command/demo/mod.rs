@@ -14,6 +14,7 @@ use crate::args::Common;
 use crate::failure::{FAILED, Failure};
 use crate::show::{size, tell};
 use cluster::Cluster;
+use large::LargeFile;
 
 const NODES: usize = 3;
 
@@ -41,6 +42,7 @@ pub(super) fn broken(what: impl std::fmt::Display) -> Failure {
 }
 
 pub(super) async fn run(common: &Common, file: Option<PathBuf>) -> Result<(), Failure> {
+    let file = file.map(large::check).transpose()?;
     let narrator = Narrator { began: Instant::now() };
     let mut cluster = Cluster::start(&narrator).await?;
     let ended = show(common, &narrator, &mut cluster, file).await;
@@ -59,13 +61,13 @@ async fn show(
     common: &Common,
     narrator: &Narrator,
     cluster: &mut Cluster,
-    file: Option<PathBuf>,
+    file: Option<LargeFile>,
 ) -> Result<(), Failure> {
     let client = cluster.client(common)?;
     let status = super::status::wait_for(&cluster.common(common), &client, NODES).await?;
     narrator.tell(format_args!("ready: {} voters", status.voters));
     let small = small::put(narrator, &client).await?;
-    let large = large::prepare(narrator, cluster.dir(), file).await?;
+    let large = file.map_or_else(|| large::make(narrator, cluster.dir()), Ok)?;
     large::put_over_a_killed_leader(narrator, &client, cluster, &large).await?;
     small::get(narrator, &client, &small).await?;
     large::get(narrator, &client, cluster.dir(), &large).await?;
