@@ -81,7 +81,7 @@ pub(crate) enum BackupAction {
     /// Store a folder or file of a backup in the running cluster, with modes, owners and links
     #[command(after_help = "Examples:\n  gossamer backup put usb trips/2026/\n  \
         gossamer backup put /mnt/usb work/site/ work/site-then/ --at 2d --key-file K\n\n\
-        Without --replace, only missing files are stored. For the exact state of the backup, name a new folder,\n\
+        Without --replace, only missing files are stored. For the exact state of the backup, name a new folder, \
         or add --replace --delete. Before anything is replaced or deleted, a snapshot is taken for three days.")]
     Put(BackupPut),
     /// Give the running cluster the content that none of its machines has any more

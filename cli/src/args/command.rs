@@ -308,8 +308,8 @@ pub(crate) enum Command {
     Logout,
     /// Set up aws, rclone, restic, Home Assistant, SMB or WebDAV
     #[command(after_help = "Examples:\n  gossamer connect aws\n  gossamer connect rclone --read photos/\n  \
-        eval \"$(gossamer connect restic --own backups/)\"\n  gossamer connect home-assistant\n  gossamer connect smb\n  \
-        gossamer connect webdav --device phone\n\n\
+        eval \"$(gossamer connect restic --own backups/)\"\n  gossamer connect home-assistant\n  gossamer connect smb anna\n  \
+        gossamer connect webdav anna --device phone\n\n\
         It prints the settings, and for aws and rclone also adds them to their files. Settings of your own stay as they are.\n\
         Without rights, an S3 program may do what you may, and Home Assistant may use all topics. With the token, restic gets only \
         the bucket restic/.\n\

@@ -120,7 +120,7 @@ fn say_ready(common: &Common, addr: &str, nodes: u16, dir: &Path, temporary: boo
 fn explain_s3(url: &str) {
     let (id, secret) = gossamer_s3::LOCAL_LOGIN;
     tell!("S3 is at {url}. For aws, and then for rclone:");
-    tell!("    export AWS_ENDPOINT_URL={url} AWS_REGION=us-east-1");
+    tell!("    export AWS_ENDPOINT_URL={url} AWS_REGION=us-east-1 AWS_DEFAULT_REGION=us-east-1");
     tell!("    export AWS_ACCESS_KEY_ID={id} AWS_SECRET_ACCESS_KEY={secret}");
     tell!("    aws s3 mb s3://photos");
     tell!("    rclone config create gossamer s3 provider=Other endpoint={url} env_auth=true");

@@ -233,7 +233,7 @@ fn secret(id: &str, login: &Login) -> Result<String, Failure> {
         return Ok(secret);
     }
     Err(usage(
-        "an id has 3 to 128 letters, digits and signs but / , =, and its secret 16 to 128, without blanks",
+        "an id has 3 to 128 visible ASCII characters, and none of / , or =; a secret has 16 to 128 visible ASCII characters",
     ))
 }
 

@@ -114,7 +114,8 @@ impl Report {
         );
         if periods.next().is_some() || changes.last().is_some_and(|oldest| oldest.number > 1) {
             self.0.push(
-                "For earlier changes, see `gossamer audit`, `key ls`, `hook ls` and `mirror ls`.".to_owned(),
+                "For earlier changes, see `gossamer audit`, `key ls`, `hook ls`, `mirror ls` and `alert ls`."
+                    .to_owned(),
             );
         }
         self.add(
