@@ -1,11 +1,11 @@
 //! The content of an object of the source, as the chunks that the client library stores.
 
+use fast_md5::Md5;
 use gossamer_client::memory::{Arriving, Room};
 use gossamer_client::{BoxFuture, Bytes, Source, SourceError};
 use gossamer_proto::hex;
 use gossamer_proto::limits::{CHUNK_BYTES, INLINE_BYTES};
 use gossamer_s3_client::{Download, Head};
-use md5::{Digest, Md5};
 
 use crate::{Error, Observer};
 
@@ -20,6 +20,8 @@ pub(crate) struct Content<'a> {
     memory: Arriving,
     /// Only if the ETag is an MD5.
     md5: Option<Md5>,
+    /// False once the MD5 has differed from the ETag.
+    is_intact: bool,
     description: Bytes,
     observer: &'a dyn Observer,
     /// Why reading has failed. The client library would keep only the text.
@@ -40,6 +42,7 @@ impl<'a> Content<'a> {
             remaining,
             memory: Arriving::new(room),
             md5,
+            is_intact: true,
             description,
             observer,
             failure: None,
@@ -59,9 +62,12 @@ impl<'a> Content<'a> {
         let chunk = chunk.finish();
         self.remaining -= length;
         self.observer.read(length);
-        if let Some(md5) = self.md5.take() {
+        if let Some(mut md5) = self.md5.take() {
             let hashed = chunk.clone();
-            let update = move || md5.chain_update(hashed);
+            let update = move || {
+                md5.update(&hashed);
+                md5
+            };
             self.md5 = Some(match chunk.len() {
                 ..=INLINE_BYTES => update(),
                 _ => tokio::task::spawn_blocking(update).await.map_err(std::io::Error::from)?,
@@ -96,11 +102,10 @@ impl Source for Content<'_> {
     }
 
     fn check(&mut self) -> BoxFuture<'_, Result<(), SourceError>> {
-        let is_intact = self
-            .md5
-            .clone()
-            .is_none_or(|md5| hex(&md5.finalize()).eq_ignore_ascii_case(&self.download.head.etag));
-        Box::pin(std::future::ready(if is_intact { Ok(()) } else { Err(self.fail(Error::Damaged)) }))
+        if let Some(md5) = self.md5.take() {
+            self.is_intact = hex(&md5.finalize()).eq_ignore_ascii_case(&self.download.head.etag);
+        }
+        Box::pin(std::future::ready(if self.is_intact { Ok(()) } else { Err(self.fail(Error::Damaged)) }))
     }
 
     fn has_room(&mut self) -> bool {

@@ -2,7 +2,6 @@
 
 use bytes::Bytes;
 use data_encoding::BASE64;
-use md5::{Digest, Md5};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use ring::digest;
 
@@ -47,7 +46,7 @@ impl Request {
     /// Sets the body, and its MD5, which S3 demands for several requests.
     pub fn body(self, body: impl Into<Bytes>) -> Self {
         let body = body.into();
-        let md5 = BASE64.encode(&Md5::digest(&body));
+        let md5 = BASE64.encode(&fast_md5::digest(&body));
         Request { body, ..self.header("content-md5", md5) }
     }
 

@@ -2,8 +2,8 @@
 //! hash of the whole object needs.
 
 use data_encoding::HEXLOWER;
+use fast_md5::Md5;
 use gossamer_client::parts::Tree;
-use md5::{Digest, Md5};
 
 use super::checksum::{Algorithm, RunningChecksum};
 

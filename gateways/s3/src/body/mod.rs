@@ -18,7 +18,6 @@ use std::collections::BTreeSet;
 use bytes::{Bytes, BytesMut};
 use data_encoding::BASE64;
 use hyper::StatusCode;
-use md5::{Digest, Md5};
 use ring::digest::{SHA512, digest};
 
 pub(crate) use content::{Content, MAX_FIELDS_BYTES};
@@ -71,7 +70,7 @@ pub(crate) async fn document<T: Send + 'static>(
 fn compare(document: &[u8], name: &str, sent: &str) -> Result<(), S3Error> {
     let computed = match (name, Algorithm::from_header(name)) {
         (_, Some(algorithm)) => algorithm.of(document),
-        ("content-md5" | "x-amz-checksum-md5", _) => BASE64.encode(&Md5::digest(document)),
+        ("content-md5" | "x-amz-checksum-md5", _) => BASE64.encode(&fast_md5::digest(document)),
         ("x-amz-checksum-sha512", _) => BASE64.encode(digest(&SHA512, document).as_ref()),
         _ => return Algorithm::check_header(name),
     };

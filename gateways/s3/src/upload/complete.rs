@@ -1,6 +1,7 @@
 //! `CompleteMultipartUpload`: makes an object of the parts.
 
 use data_encoding::HEXLOWER;
+use fast_md5::Md5;
 use gossamer_client::parts::{are_whole, join_version, look_up, remove_joined};
 use gossamer_client::{Object, ObjectOptions};
 use gossamer_proto::channel::Body;
@@ -8,7 +9,6 @@ use gossamer_proto::history::VersionId;
 use gossamer_proto::name::internal;
 use gossamer_proto::v1;
 use hyper::{HeaderMap, Response, StatusCode};
-use md5::{Digest, Md5};
 use roxmltree::Node;
 
 use super::{checksums, conditions, lock, whole};
@@ -209,7 +209,7 @@ pub(super) fn whole_etag(wanted: &[RequestedPart]) -> String {
     let mut whole = Md5::new();
     for part in wanted {
         let md5 = part.etag.get(..32).and_then(|md5| HEXLOWER.decode(md5.as_bytes()).ok());
-        whole.update(md5.unwrap_or_default());
+        whole.update(&md5.unwrap_or_default());
     }
     format!("{}-{}", HEXLOWER.encode(&whole.finalize()), wanted.len())
 }
