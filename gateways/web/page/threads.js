@@ -128,7 +128,7 @@ function drop({ machine, x, y, room }) {
   if (machine.alive && work) facts.unshift(work.bytes > 1000 ? `${bytes(work.bytes)}/s` : `${number(work.requests)} requests/s`);
   if (machine.alive && used !== null) facts.unshift(`${Math.round(used * 100)} % full`);
   while (facts.length > 1 && facts.join(' · ').length > room / 6.6) facts.pop();
-  const classes = ['g', 'machine', machine.role ?? 'voter', machine.alive ? 'alive' : 'dead', used > 0.9 ? 'filling' : 'roomy'];
+  const classes = ['g', 'machine', machine.role ?? 'voter', machine.alive ? 'alive' : 'dead', ...(used > 0.9 ? ['filling'] : [])];
   return svg(classes.join('.'), {},
     machine.role === 'leader' && svg('circle.halo', { cx: x, cy: y, r: RADIUS + 5 }),
     svg('circle.rim', { cx: x, cy: y, r: RADIUS }),

@@ -26,6 +26,10 @@ def looks(page):
     shown(page, "The last hour")
     shown(page, "Files are safe; the cluster can lose 1 more machine")
     assert page.locator(".machine.alive").count() == 3 and page.locator(".threads .thread").count() == 2
+    wide = page.viewport_size
+    page.set_viewport_size({"width": 390, "height": 700})
+    assert page.locator(".machine.alive:visible").count() == 3, "a phone shows the machines, too"
+    page.set_viewport_size(wide)
     assert sum(size for _, size in answers) < 150_000, answers
     assert all(url.startswith(("http://10.1.0.", "data:")) for url, _ in answers), answers
     assert page.get_by_role("link", name="Files").count() == 0
