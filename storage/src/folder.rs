@@ -171,7 +171,17 @@ impl Folder {
 
     /// Stores durably an operator's decision about when the level is raised.
     pub fn decide(&mut self, wish: Wish) -> Result<(), FolderError> {
-        self.program = self.program().with_wish(wish);
+        self.replace_program(self.program().with_wish(wish))
+    }
+
+    /// Notes durably that the folder is filled with rows of `level`. If an older program could open those, the way back to it stays open
+    /// for a day, as after an upgrade.
+    pub fn inherit_level(&mut self, level: u32) -> Result<(), FolderError> {
+        if level < level::HIGHEST { self.replace_program(self.program().with_new_trial()) } else { Ok(()) }
+    }
+
+    fn replace_program(&mut self, program: Program) -> Result<(), FolderError> {
+        self.program = program;
         let written = self.program.write(&self.world, &self.dir);
         written.map_err(|error| FolderError::Io(self.dir.clone(), error))
     }

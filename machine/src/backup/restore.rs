@@ -104,7 +104,8 @@ impl Restore {
             state: manifest.state(),
             unix_ms: manifest.unix_ms,
         };
-        let folder = Folder::open(&world, &dir)?;
+        let mut folder = Folder::open(&world, &dir)?;
+        folder.inherit_level(saved.state.level)?;
         folders::disks::provide(&dir, manifest.token.cluster(), &disks)?;
         let restoring = Box::pin(Restoring::begin(config, folder, saved)).await.map_err(of_node)?;
         later.as_ref().map_or_else(|| Filling::remove(&dir), |later| later.write(&dir)).map_err(in_folder)?;

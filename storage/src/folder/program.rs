@@ -97,6 +97,11 @@ impl Program {
         Program { minutes: self.minutes + minutes, ..self }
     }
 
+    /// Returns the state at the start of the day.
+    pub(super) fn with_new_trial(self) -> Program {
+        Program { minutes: 0, ..self }
+    }
+
     /// Returns the state with this decision.
     pub fn with_wish(self, wish: Wish) -> Program {
         Program { wish, ..self }

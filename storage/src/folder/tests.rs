@@ -37,6 +37,17 @@ fn one_process_one_identity() {
     assert!(folder.program().holds());
 }
 
+/// A restore is the way back to an older program, so the restored cluster must not rise as a new one does.
+#[test]
+fn inherited_level() {
+    let (world, older) = (World::real(), level::HIGHEST - 1);
+    for inherited in [older, level::HIGHEST] {
+        let dir = tempfile::tempdir().unwrap();
+        Folder::open(&world, dir.path()).unwrap().inherit_level(inherited).unwrap();
+        assert_eq!(Folder::open(&world, dir.path()).unwrap().program().agrees(older), inherited);
+    }
+}
+
 /// A cluster may have any name. A name with several lines adds no field to the identity, not even for older programs, which know only the
 /// first of its two lines.
 #[test]

@@ -5,6 +5,7 @@ use std::time::Instant;
 use gossamer_machine::backup::restore::Restore;
 use gossamer_machine::config::Surroundings;
 use gossamer_machine::{Error, owner_only};
+use gossamer_proto::level;
 use gossamer_proto::typed::for_shell;
 use serde::Serialize;
 
@@ -74,6 +75,11 @@ pub(super) async fn run(common: &Common, args: BackupRestore) -> Result<(), Fail
     show::unless_closed(if common.json { show::json(&outcome) } else { outcome.findings.print() })?;
     if !common.quiet {
         advise(&outcome);
+        if let older @ ..level::HIGHEST = manifest.state().level {
+            tell!(
+                "The cluster stays at level {older} for a day, so that the older program can still run it. `gossamer config set level now` ends that."
+            );
+        }
         if args.spread {
             tell!(
                 "Large files are read once it runs, so keep the backup connected. Until then clients are refused: see `gossamer status`."

@@ -8,8 +8,8 @@ use super::{FORMAT, backup, other_disk, path};
 use crate::cluster::wait_lasting;
 use crate::hosts::{Clients, Hosts, Release, level_of};
 
-/// Until the level rises, release 0.3.0 goes on with a job and a target that this program has changed, and restores from it. Afterwards
-/// it refuses the target, and takes no older backup for the newest.
+/// Until the level rises, release 0.3.0 goes on with a job and a target that this program has changed, and restores from it. It also
+/// runs what this program has restored. Afterwards it refuses the target, and takes no older backup for the newest.
 #[test]
 fn first_format_until_the_level_rises() {
     for release in Release::all() {
@@ -54,6 +54,16 @@ fn go_back_and_forth(released: &str) {
     hosts.end("h1");
     hosts.up("h1", &[]);
     save("trips/eeeee");
+    hosts.end("h1");
+    fs::remove_dir_all(&data).unwrap();
+    backup(&clients, "h1", &format!("restore {usb} --key-file {key} --dir {data} --reserve 16")).ok();
+    hosts.up("h1", &[]);
+    // A cluster that is about to rise would do so first, and then accept this.
+    clients.run("h1", &["quota", "set", "trips/", "--size", "1GiB"]).fails(6, "level 4");
+    hosts.end("h1");
+    hosts.up_with(released, "h1", &[]);
+    clients.check("h1", "trips/eeeee", 1, 100_011);
+
     hosts.end("h1");
     fs::remove_dir_all(&data).unwrap();
     old(&format!("restore {usb} --key-file {key} --dir {data} --reserve 16")).ok();
