@@ -2,11 +2,13 @@
 
 use std::ops::Range;
 
+use data_encoding::HEXLOWER;
+use fast_md5::Md5;
 use gossamer_client::parts::StoredSource;
 use gossamer_client::{Joined, Object, StoredVersion, VersionOptions};
 use gossamer_proto::v1;
 
-use crate::body::checksum::Algorithm;
+use crate::body::checksum::{Algorithm, RunningChecksum};
 use crate::call::Call;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
@@ -25,16 +27,40 @@ pub(crate) async fn checksum(
     if let Some(known) = known.filter(|_| range == (0..object.info.size)) {
         return Ok(known.clone());
     }
-    let (reader, mut running) = (gateway.reader(call, object).await?, Box::new(algorithm.begin()));
+    let running =
+        hash_range(gateway, call, object, range, algorithm.begin(), RunningChecksum::update).await?;
+    Ok(v1::Property { name, value: running.finish() })
+}
+
+/// The MD5 of a range of an object, in hexadecimal. Reads the content.
+pub(crate) async fn md5(
+    gateway: &Gateway,
+    call: &Call,
+    object: &Object,
+    range: Range<u64>,
+) -> Result<String, S3Error> {
+    let md5 = hash_range(gateway, call, object, range, Md5::new(), Md5::update).await?;
+    Ok(HEXLOWER.encode(&md5.finalize()))
+}
+
+async fn hash_range<H: Send + 'static>(
+    gateway: &Gateway,
+    call: &Call,
+    object: &Object,
+    range: Range<u64>,
+    hasher: H,
+    update: fn(&mut H, &[u8]),
+) -> Result<Box<H>, S3Error> {
+    let (reader, mut hasher) = (gateway.reader(call, object).await?, Box::new(hasher));
     let mut pieces = reader.read_range(object.clone(), range, gateway.room(call).await?);
     while let Some(piece) = pieces.recv().await.transpose()? {
-        let update = move || {
-            running.update(&piece);
-            running
+        let add_piece = move || {
+            update(&mut hasher, &piece);
+            hasher
         };
-        running = gateway.world.blocking.run(update).await;
+        hasher = gateway.world.blocking.run(add_piece).await;
     }
-    Ok(v1::Property { name, value: running.finish() })
+    Ok(hasher)
 }
 
 /// Stores the content of an object under the request's name, with the properties in `given`.

@@ -20,7 +20,7 @@ use crate::object::conditions::of_write;
 use crate::object::copy::{Source, result, source, with_source_id};
 use crate::object::delete::remove;
 use crate::object::part::read_number;
-use crate::object::properties::{etag, own_acl, set_acl};
+use crate::object::properties::{own_acl, set_acl};
 use crate::object::put::show_sums;
 use crate::object::stored;
 
@@ -68,7 +68,8 @@ pub(crate) async fn copy(gateway: &Gateway, call: &Call) -> Result<Response<Body
     let range =
         call.parts.headers.get("x-amz-copy-source-range").map(|range| range.to_str().unwrap_or_default());
     let range = range.map_or(Ok(0..size), |range| parse_copy_range(range, size))?;
-    let mut given = v1::Object::default();
+    let etag = stored::md5(gateway, call, &object, range.clone()).await?;
+    let mut given = v1::Object { etag, ..Default::default() };
     if let Some(algorithm) = checksums::algorithm(&upload.given) {
         given.headers.push(stored::checksum(gateway, call, &object, range.clone(), algorithm).await?);
     }
@@ -81,7 +82,7 @@ pub(crate) async fn copy(gateway: &Gateway, call: &Call) -> Result<Response<Body
     let name = internal::part(&call.name(), &id, number);
     let stored = call.client().put_object(&name, source, ObjectOptions::default()).await?;
     remove_if_aborted(call, &name).await?;
-    let result = result("CopyPartResult", &etag("", stored.blake3.as_bytes()), &given, stored.modified_ms);
+    let result = result("CopyPartResult", &given.etag, &given, stored.modified_ms);
     Ok(with_source_id(document(result), source_id))
 }
 

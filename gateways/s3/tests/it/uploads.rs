@@ -1,5 +1,7 @@
 //! Uploads in parts.
 
+use data_encoding::HEXLOWER;
+
 use crate::cluster::Cluster;
 use crate::program::{Request, checksum};
 
@@ -44,6 +46,29 @@ async fn checksums_and_conditions() {
     }
     complete("fir").gets(200).await;
     assert_eq!(main.read("photos/b").await, "fir");
+}
+
+/// A copied part has the same ETag as one that is sent, and so has the object: programs compute it to compare files.
+#[tokio::test]
+async fn etags_of_copied_parts() {
+    let (_cluster, main) = Cluster::start().await;
+    let large = "0123456789".repeat(300_000);
+    main.ask("PUT /photos/large").body(&large).gets(200).await;
+    for (source, range, content) in
+        [("a", "bytes=0-2", "fir"), ("large", "bytes=7-2500000", &large[7..=2_500_000])]
+    {
+        let id = begin(main.ask("POST /photos/b?uploads")).await;
+        let ask = |method: &str| main.ask(&format!("{method} /photos/b?uploadId={id}"));
+        let copy = ask("PUT").parameter("partNumber", "1").with("x-amz-copy-source-range", range);
+        let copied = copy.with("x-amz-copy-source", &format!("photos/{source}")).gets(200).await;
+        let md5 = fast_md5::digest(content.as_bytes());
+        let etag = format!("\"{}\"", HEXLOWER.encode(&md5));
+        assert_eq!(copied.all("ETag"), [etag.as_str()]);
+        assert_eq!(ask("GET").gets(200).await.all("ETag"), [etag.as_str()]);
+        let whole = ask("POST").body(&one_part(&etag, "")).gets(200).await;
+        assert_eq!(whole.all("ETag"), [format!("\"{}-1\"", HEXLOWER.encode(&fast_md5::digest(&md5)))]);
+        assert_eq!(main.read("photos/b").await, content);
+    }
 }
 
 /// If an upload is completed and aborted at the same time, the object exists exactly if the completion has succeeded.
