@@ -3,13 +3,15 @@
 use std::io;
 use std::ops::Range;
 
-use futures_util::stream::unfold;
+use bytes::Bytes;
+use futures_util::stream::{iter, unfold};
+use futures_util::{Stream, StreamExt};
 use gossamer_proto::channel::Body;
 use gossamer_proto::typed::digits;
 use http_body_util::{BodyExt, StreamBody};
 use hyper::body::Frame;
 
-use super::Pieces;
+use super::{GetError, Pieces};
 
 /// There are no such bytes in the file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -33,16 +35,47 @@ pub fn wanted(header: &str, size: u64) -> Result<Option<Range<u64>>, OutOfRange>
 
 /// Sends the pieces as they come. If one is missing, the connection ends early. So the receiver knows that the file is incomplete.
 pub fn body(pieces: Pieces) -> Body {
-    let frames = unfold(pieces, |mut pieces| async move {
-        let piece = pieces.recv().await?;
-        Some((piece.map(Frame::data).map_err(io::Error::other), pieces))
-    });
-    StreamBody::new(frames).boxed_unsync()
+    send_pieces(stream_pieces(pieces))
+}
+
+/// As [`body`], but waits for the first piece. So content that cannot be read at all is refused with a status and a cause.
+#[doc(hidden)]
+pub async fn begin_body(mut pieces: Pieces) -> Result<Body, GetError> {
+    let first = pieces.recv().await.transpose()?;
+    Ok(send_pieces(iter(first.map(Ok)).chain(stream_pieces(pieces))))
+}
+
+fn stream_pieces(pieces: Pieces) -> impl Stream<Item = Result<Bytes, GetError>> {
+    unfold(pieces, |mut pieces| async move { Some((pieces.recv().await?, pieces)) })
+}
+
+fn send_pieces(pieces: impl Stream<Item = Result<Bytes, GetError>> + Send + 'static) -> Body {
+    StreamBody::new(pieces.map(|piece| piece.map(Frame::data).map_err(io::Error::other))).boxed_unsync()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// None stands for a piece that cannot be read.
+    async fn begin(pieces: &[Option<&'static str>]) -> Result<Body, GetError> {
+        let (sender, receiver) = tokio::sync::mpsc::channel(2);
+        for piece in pieces {
+            sender.try_send(piece.map(Bytes::from).ok_or_else(|| GetError::Replaced("a".into()))).unwrap();
+        }
+        drop(sender);
+        begin_body(receiver).await
+    }
+
+    /// Only a missing first piece can still become the status of the answer.
+    #[tokio::test]
+    async fn missing_pieces() {
+        assert!(matches!(begin(&[None]).await, Err(GetError::Replaced(_))));
+        assert!(begin(&[Some("a"), None]).await.unwrap().collect().await.is_err());
+        for (pieces, whole) in [(&[][..], ""), (&[Some("a"), Some("b")], "ab")] {
+            assert_eq!(begin(pieces).await.unwrap().collect().await.unwrap().to_bytes(), whole);
+        }
+    }
 
     /// Covers every form of a single range, and headers that are no valid range.
     #[test]

@@ -1,7 +1,7 @@
 //! Why a request is refused: a status for the program, and a sentence for its user.
 
 use gossamer_client::mount::MountError;
-use gossamer_client::{AskError, DeleteError, Kind, ListError, PutError, StatError};
+use gossamer_client::{AskError, DeleteError, GetError, Kind, ListError, PutError, StatError};
 use gossamer_proto::channel::{Body, full};
 use gossamer_proto::name::NameError;
 use hyper::header::{ALLOW, CONTENT_TYPE, HeaderValue, RETRY_AFTER};
@@ -93,7 +93,7 @@ macro_rules! of_client {
     };
 }
 
-of_client!(AskError, DeleteError, ListError, StatError);
+of_client!(AskError, DeleteError, GetError, ListError, StatError);
 
 /// The request is well-formed, but the store allows no such name.
 impl From<NameError> for Refusal {

@@ -3,7 +3,7 @@
 //! # Invariants
 //! - A browser only saves a file. The page has the same origin, so nothing here may run.
 
-use gossamer_client::get::answer::{body, wanted};
+use gossamer_client::get::answer::{begin_body, wanted};
 use gossamer_client::{Kind, Object};
 use gossamer_proto::channel::{Body, full};
 use gossamer_proto::{date, name};
@@ -72,7 +72,7 @@ async fn send(call: &Call<'_>, object: Object, is_head: bool) -> Result<Response
     if !is_head {
         *response.body_mut() = match object.data() {
             Some(data) => full(data.slice(range.start as usize..range.end as usize)),
-            None => body(call.store.client.read_range(object, range, call.dav.room().await?)),
+            None => begin_body(call.store.client.read_range(object, range, call.dav.room().await?)).await?,
         };
     }
     Ok(response)

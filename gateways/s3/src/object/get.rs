@@ -94,7 +94,7 @@ pub(crate) async fn get(gateway: &Gateway, call: &Call) -> Result<Response<Body>
             Some(data) => full(data.slice(range.start as usize..range.end as usize)),
             None => {
                 let reader = gateway.reader(call, &object).await?;
-                answer::body(reader.read_range(object, range, gateway.room(call).await?))
+                answer::begin_body(reader.read_range(object, range, gateway.room(call).await?)).await?
             }
         };
     }

@@ -1,6 +1,6 @@
 //! `GET /files/NAME`: a file, or a part of it. Only types that cannot run scripts are shown inline; all others are downloaded.
 
-use gossamer_client::get::answer::{body, wanted};
+use gossamer_client::get::answer::{begin_body, wanted};
 use gossamer_client::{Client, Object};
 use gossamer_proto::channel::{Body, full};
 use gossamer_proto::{date, name};
@@ -115,7 +115,7 @@ pub(crate) async fn get(
     if !call.is_head() {
         *response.body_mut() = match object.data() {
             Some(data) => full(data.slice(range.start as usize..range.end as usize)),
-            None => body(client.read_range(object, range, page.room().await?)),
+            None => begin_body(client.read_range(object, range, page.room().await?)).await?,
         };
     }
     Ok(response)
