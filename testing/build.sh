@@ -27,3 +27,10 @@ install_compilers() {
     command -v cargo >/dev/null || { echo "Rust is missing: https://rustup.rs" >&2 && return 1; }
     install_missing cc:build-essential make:make
 }
+
+# Only the linters need it. Debian's is too old.
+require_node() {
+    local version
+    version=$(node --print 'parseInt(process.versions.node)' 2>/dev/null) || true
+    [ "${version:-0}" -ge 26 ] || { echo "Node.js 26 or later is missing: https://nodejs.org" >&2 && return 1; }
+}

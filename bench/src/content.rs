@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use rand::rngs::SmallRng;
-use rand::{RngCore, SeedableRng};
+use rand::{Rng, SeedableRng};
 
 /// Makes content.
 pub struct Contents(SmallRng);

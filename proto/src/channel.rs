@@ -3,7 +3,6 @@
 mod grpc;
 mod target;
 
-use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -37,7 +36,7 @@ pub type Body = UnsyncBoxBody<Bytes, io::Error>;
 
 /// A body that is completely in memory.
 pub fn full(bytes: Bytes) -> Body {
-    http_body_util::Full::new(bytes).map_err(|never: Infallible| match never {}).boxed_unsync()
+    http_body_util::Full::new(bytes).map_err(|never| never).boxed_unsync()
 }
 
 /// Why a connection cannot be made. Users of the client library may match all variants, so a new cause goes into [`ConnectError::Io`].

@@ -229,7 +229,7 @@ mod tests {
     use std::net::IpAddr;
 
     use rand::rngs::SmallRng;
-    use rand::{Rng, SeedableRng};
+    use rand::{RngExt, SeedableRng};
 
     use super::*;
 

@@ -162,7 +162,7 @@ impl Fixture {
         let moment = v1::Moment { index: manifest.index, unix_ms: NOW_MS, snapshot: 0 };
         node.catalogue.import(moment, manifest.state().at, reader.rows(manifest)).unwrap();
         for (name, content) in &self.files {
-            assert!(node.read(name).as_ref() == Some(content).filter(|_| !lost.contains(name)), "{name}");
+            assert!(node.read(name).as_ref() == (!lost.contains(name)).then_some(content), "{name}");
         }
         (node, lost)
     }

@@ -43,7 +43,6 @@ mod trust;
 #[cfg(feature = "servers")]
 mod volumes;
 
-use std::convert::Infallible;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -136,7 +135,7 @@ impl Arguments {
 }
 
 /// Parses the value of a boolean environment variable.
-fn is_set(text: &str) -> Result<bool, Infallible> {
+fn is_set(text: &str) -> Result<bool, !> {
     let no = ["", "0", "n", "no", "f", "false", "off"];
     Ok(!no.contains(&text.trim().to_ascii_lowercase().as_str()))
 }

@@ -1,7 +1,5 @@
 //! Commands by which people and their programs get in.
 
-use std::convert::Infallible;
-
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
 use gossamer_actions::text::spelling::spell_label;
@@ -11,7 +9,7 @@ use super::Grants;
 
 /// The name of a key, however a person writes it. The command refuses one that is still invalid.
 #[allow(clippy::unnecessary_wraps, reason = "clap takes a parser that can fail")]
-pub(super) fn parse_key_name(typed: &str) -> Result<String, Infallible> {
+pub(super) fn parse_key_name(typed: &str) -> Result<String, !> {
     Ok(spell_label(typed))
 }
 

@@ -45,7 +45,7 @@ pub(super) async fn run(common: &Common, mut cp: Cp, mode: Mode) -> Result<(), F
             let from = other_clusters::place(common, from.as_deref()).await?;
             let to = other_clusters::place(common, to.as_deref()).await?;
             let is_same = from.cluster == to.cluster;
-            (from.client, Some(to).filter(|_| !is_same))
+            (from.client, (!is_same).then_some(to))
         }
     };
     if remove && there.is_some() {

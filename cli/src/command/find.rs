@@ -31,7 +31,7 @@ pub(super) async fn run(common: &Common, find: Find) -> Result<(), Failure> {
         let reached =
             join_all(known.clusters.iter().map(|cluster| answering(common, &own, &known, cluster))).await;
         for (cluster, reached) in known.clusters.iter().zip(reached) {
-            let place = Some(cluster.name.as_str()).filter(|_| !known.is_own(cluster));
+            let place = (!known.is_own(cluster)).then_some(cluster.name.as_str());
             let looked = match reached {
                 Ok(client) => one(common, Leaves::new(&client, &prefix), &wanted, &mut near, place).await,
                 Err(why) => Err(Failure::new(FAILED, why)),

@@ -88,8 +88,7 @@ impl Bar {
 
     /// Counts a file as done, in a bar from [`Bar::of_many`]. More files may be done than were counted, if some were written later.
     pub(crate) fn file_done(&self) {
-        let _ =
-            self.files_left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1));
+        let _ = self.files_left.try_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1));
         self.say_files();
     }
 

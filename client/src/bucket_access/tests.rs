@@ -2,7 +2,7 @@
 
 use gossamer_proto::v1;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 
 use super::*;

@@ -118,8 +118,12 @@ impl Request {
     /// Makes this chunk the next one, if it is among those to come.
     fn skip_to(&mut self, hash: &Hash) -> bool {
         let Question { list, wanted, .. } = &mut self.question;
-        let skipped =
-            list.chunks_exact(Hash::BYTES).skip(wanted.start).position(|listed| listed == hash.as_bytes());
+        let skipped = list
+            .as_chunks::<{ Hash::BYTES }>()
+            .0
+            .iter()
+            .skip(wanted.start)
+            .position(|listed| listed == hash.as_bytes());
         if let Some(count @ 1..) = skipped {
             wanted.start += count;
             self.answer = None;

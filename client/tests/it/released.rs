@@ -24,7 +24,8 @@ macro_rules! variants {
 
 macro_rules! fields {
     ($($($type:ident)::+ => $($field:ident)+ $(| $private:tt)?;)+) => {
-        $(const _: fn($($type)::+) = |$($type)::+ { $($field: _,)+ $($private)? }| {};)+
+        $(#[allow(clippy::unneeded_wildcard_pattern, reason = "naming the fields is the test")]
+        const _: fn($($type)::+) = |$($type)::+ { $($field: _,)+ $($private)? }| {};)+
     };
 }
 

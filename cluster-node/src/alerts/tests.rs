@@ -6,7 +6,7 @@ use std::time::Duration;
 use gossamer_proto::health::{About, Concern, Finding, Findings, Severity};
 use gossamer_proto::v1::AlertSettings;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::board::{Board, ROUND_INTERVAL};
 use super::ledger::{Ledger, Notice};

@@ -133,7 +133,7 @@ mod tests {
     use super::*;
     use crate::data::fuzz::upload;
     use rand::rngs::SmallRng;
-    use rand::{Rng, RngCore, SeedableRng};
+    use rand::{Rng, RngExt, SeedableRng};
 
     /// Cuts the bytes at random places; some pieces are empty.
     fn cut(random: &mut SmallRng, mut bytes: Bytes) -> Vec<Bytes> {

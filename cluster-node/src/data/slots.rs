@@ -288,7 +288,7 @@ mod tests {
 
     use futures_util::FutureExt;
     use rand::rngs::SmallRng;
-    use rand::{Rng, SeedableRng};
+    use rand::{RngExt, SeedableRng};
     use tokio::sync::oneshot::error::TryRecvError;
 
     use super::*;

@@ -6,7 +6,6 @@
 //! has no leader for a moment.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -140,7 +139,7 @@ impl VoterMemory {
 impl AdmissionClient {
     /// Asks every queue server again and again what it remembers, without end. `silent` counts the queue servers that were asked and have
     /// not answered.
-    pub async fn consult(&self, member: &Member, silent: &watch::Sender<usize>) -> Infallible {
+    pub async fn consult(&self, member: &Member, silent: &watch::Sender<usize>) -> ! {
         let mut clients = BTreeMap::new();
         let mut known = self.queues.clone();
         let (mut asked, mut asking) = (BTreeSet::new(), FuturesUnordered::new());
@@ -154,13 +153,13 @@ impl AdmissionClient {
             }
             tokio::select! {
                 Ok(()) = known.changed() => {}
-                Some(never) = asking.next() => match never {},
-                else => return std::future::pending().await,
+                Some(never) = asking.next() => never,
+                else => std::future::pending().await,
             }
         }
     }
 
-    async fn consult_one(&self, mut client: Client, silent: &watch::Sender<usize>) -> Infallible {
+    async fn consult_one(&self, mut client: Client, silent: &watch::Sender<usize>) -> ! {
         let mut is_silent = true;
         loop {
             let asked = timeout(CONNECT, client.recall(self.memory.all())).await;

@@ -1,7 +1,6 @@
 //! Says how far a slow start is: in the log, and to the queue servers. Until the node has its sessions, these would take it for dead.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use futures_util::future::{join, join_all};
@@ -20,12 +19,12 @@ impl AdmissionClient {
         tokio::select! {
             biased;
             done = part => done,
-            (never, _) = Box::pin(join(self.report_start(progress), log_start(progress))) => match never {},
+            (never, _) = Box::pin(join(self.report_start(progress), log_start(progress))) => never,
         }
     }
 
-    async fn report_start(&self, progress: &Progress) -> Infallible {
-        let Some(member) = &self.identity.member else { return std::future::pending().await };
+    async fn report_start(&self, progress: &Progress) -> ! {
+        let Some(member) = &self.identity.member else { std::future::pending().await };
         let mut clients = BTreeMap::new();
         loop {
             sleep(REPORT_INTERVAL).await;
@@ -42,7 +41,7 @@ impl AdmissionClient {
     }
 }
 
-async fn log_start(progress: &Progress) -> Infallible {
+async fn log_start(progress: &Progress) -> ! {
     loop {
         sleep(LOG_INTERVAL).await;
         tracing::info!("still starting, {progress}");

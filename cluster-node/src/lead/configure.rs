@@ -30,7 +30,7 @@ pub(super) async fn configure(lead: &Lead, task: v1::Configure, term: u64) -> An
         return answer;
     }
     if let Err(refusal) = Box::pin(check_content(lead, &task)).await {
-        return refusal;
+        return *refusal;
     }
     let is_copies = task.key == Setting::Copies.key();
     if is_copies && let Err(refusal) = Box::pin(placement::check_copies(lead, task.value as u32, term)).await
@@ -56,7 +56,7 @@ pub(super) async fn configure(lead: &Lead, task: v1::Configure, term: u64) -> An
 }
 
 /// Checks names, floating addresses and shares, of which apply knows only the length.
-async fn check_content(lead: &Lead, task: &v1::Configure) -> Result<(), Answer> {
+async fn check_content(lead: &Lead, task: &v1::Configure) -> Result<(), Box<Answer>> {
     match TextSetting::of_key(&task.key) {
         Some(TextSetting::Names) => {
             domain::cluster_names(&task.text).map_err(|error| definite(Code::Invalid, error))?;
@@ -73,7 +73,9 @@ async fn check_content(lead: &Lead, task: &v1::Configure) -> Result<(), Answer> 
         Some(TextSetting::Shares) => {
             let shares = task.text.parse::<Shares>().map_err(|error| definite(Code::Invalid, error))?;
             if shares.is_empty() && !task.text.is_empty() {
-                return Err(definite(Code::Invalid, "this list has no share; an empty text removes all"));
+                return Err(
+                    definite(Code::Invalid, "this list has no share; an empty text removes all").into()
+                );
             }
         }
         _ => {}

@@ -32,7 +32,7 @@ pub(crate) async fn run(peers: Peers, reporter: Reporter, shutdown: Cancellation
 
 async fn monitor(peers: &Peers, reporter: &Reporter) {
     let mut failures: BTreeMap<u64, u32> = BTreeMap::new();
-    for turn in 0.. {
+    for turn in 0..=usize::MAX {
         sleep(if failures.is_empty() { CHECK_INTERVAL } else { RETRY_INTERVAL }).await;
         let targets = targets(&reporter.latest().borrow());
         let again = failures.keys().filter(|node| targets.contains(node));

@@ -58,7 +58,7 @@ pub(super) async fn search_during<T>(
     let opened = tokio::select! {
         biased;
         opened = opening => opened,
-        ((), never) = Box::pin(join(search, admission.consult(member, &silent))) => match never {},
+        ((), never) = Box::pin(join(search, admission.consult(member, &silent))) => never,
     };
     (opened, found)
 }
@@ -94,7 +94,7 @@ pub(super) async fn begin(
     let led = tokio::select! {
         biased;
         led = admitted => led?,
-        never = admission.consult(member, &silent) => match never {},
+        never = admission.consult(member, &silent) => never,
     };
     if let LeaderSearch::LaterEpoch(epoch) = led {
         return Ok(Some(Lacks::Recovery(epoch)));

@@ -128,7 +128,7 @@ impl SetBackDetector {
             biased;
             lacks = self.found() => return lacks,
             () = taken_along => {}
-            never = admission.consult(member, &silent) => match never {},
+            never = admission.consult(member, &silent) => never,
         }
         std::future::pending().await
     }

@@ -16,7 +16,6 @@
 //! - When a machine loses its power or its link, or a leader dies before the voters know its process, the election begins only after
 //!   openraft's timeout.
 
-use std::convert::Infallible;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -126,7 +125,7 @@ impl Voter {
                 view.wait_for(is_other).await.is_ok()
             };
             tokio::select! {
-                never = self.replace_when_dead(&now) => match never {},
+                never = self.replace_when_dead(&now) => never,
                 goes_on = replaced => if !goes_on { return },
             }
         }
@@ -134,10 +133,10 @@ impl Voter {
 
     /// Waits until the leader is dead, then takes part in the election of the next one. The caller drops this future as soon as the leader
     /// or the term has changed.
-    async fn replace_when_dead(&self, now: &View) -> Infallible {
+    async fn replace_when_dead(&self, now: &View) -> ! {
         let is_voter = now.voters.contains(&now.id);
         let Some(leader) = now.leader.filter(|leader| is_voter && *leader != now.id) else {
-            return std::future::pending().await;
+            std::future::pending().await
         };
         let process = self.process(leader).await;
         // Candidates that were refused in earlier elections do not count.

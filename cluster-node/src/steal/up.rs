@@ -5,7 +5,6 @@ use gossamer_proto::disk::DiskState;
 use gossamer_proto::v1::{self, Queue, from_node};
 use gossamer_world::known_bug::{self, KnownBug};
 use prost::Message;
-use tokio::sync::mpsc::error::SendError;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Duration, Interval, MissedTickBehavior};
 use tokio_util::sync::CancellationToken;
@@ -81,7 +80,7 @@ fn interval(every: Duration) -> Interval {
 }
 
 /// The stream has ended.
-type StreamClosed = SendError<v1::FromNode>;
+struct StreamClosed;
 
 struct Up<'a> {
     messages: mpsc::Sender<v1::FromNode>,
@@ -92,7 +91,7 @@ struct Up<'a> {
 
 impl Up<'_> {
     async fn send(&self, kind: from_node::Kind) -> Result<(), StreamClosed> {
-        self.messages.send(v1::FromNode { kind: Some(kind) }).await
+        self.messages.send(v1::FromNode { kind: Some(kind) }).await.map_err(|_| StreamClosed)
     }
 
     /// Sends the node's report and the leases to extend.

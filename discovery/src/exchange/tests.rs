@@ -2,7 +2,7 @@
 
 use gossamer_world::random;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::*;
 

@@ -4,7 +4,6 @@
 //! - A call that is refused with 4xx has changed nothing, and nothing of it is passed on.
 //! - Reasons to refuse are checked in the order of docs/reference/protocol-drip.md: 413, 415, 401, 403, 400, and then those of the specific call.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -70,7 +69,7 @@ async fn connection(node: Node, accepted: Accepted) {
     };
     let service = service_fn(|request: Request<Incoming>| {
         let node = node.clone();
-        async move { Ok::<_, Infallible>(respond(&node, request).await) }
+        async move { Ok::<_, !>(respond(&node, request).await) }
     });
     let served = http1::Builder::new()
         .timer(TokioTimer::new())

@@ -171,7 +171,7 @@ fn owner(entry: &Entry) -> Option<(String, u64)> {
     let mut words = std::str::from_utf8(line).ok()?.strip_prefix("gossamer ")?.split(' ');
     let (_version, id, epoch) = (words.next()?, words.next()?, words.next()?);
     let is_id = id.len() == 2 * token::ID_BYTES && id.bytes().all(|byte| byte.is_ascii_hexdigit());
-    Some((id.to_owned(), epoch.parse().ok()?)).filter(|_| is_id)
+    is_id.then_some((id.to_owned(), epoch.parse().ok()?))
 }
 
 /// Announces every change of the entries, and never returns. Also switches the client to an active member, because a member that is cut off

@@ -208,7 +208,7 @@ impl SubscriptionOptions {
         let (qos, retained) = (Qos::of(number & 3)?, number >> 4);
         let options =
             SubscriptionOptions { qos, no_local: number & 4 != 0, keeps_retain: number & 8 != 0, retained };
-        Some(options).filter(|_| retained < 3)
+        (retained < 3).then_some(options)
     }
 }
 

@@ -1,6 +1,6 @@
 use bytes::{Bytes, BytesMut};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::packet::{
     Ack, ConnAck, Connect, Packet, Publish, Qos, Step, Subscribe, SubscriptionOptions, Unsubscribe, Version,

@@ -1,7 +1,5 @@
 //! For `testing/fuzz/` only: reads bodies, documents and texts of requests, and writes what it has read.
 
-use std::convert::Infallible;
-
 use bytes::Bytes;
 use futures_util::stream;
 use http_body_util::StreamBody;
@@ -41,7 +39,7 @@ pub async fn form(pieces: Vec<Bytes>, boundary: &str) -> Option<(Pairs, String, 
 }
 
 fn body(pieces: Vec<Bytes>) -> impl Body<Data = Bytes> + Unpin {
-    StreamBody::new(stream::iter(pieces.into_iter().map(|piece| Ok::<_, Infallible>(Frame::data(piece)))))
+    StreamBody::new(stream::iter(pieces.into_iter().map(|piece| Ok::<_, !>(Frame::data(piece)))))
 }
 
 async fn rest(content: &mut Content<impl Body<Data = Bytes> + Unpin>) -> Option<Vec<u8>> {

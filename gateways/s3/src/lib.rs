@@ -61,7 +61,6 @@ mod upload;
 mod version;
 mod xml;
 
-use std::convert::Infallible;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -224,7 +223,7 @@ async fn requests(
         request.extensions_mut().insert(transport);
         request.extensions_mut().insert(access::sender::Peer(from));
         let gateway = gateway.clone();
-        async move { Ok::<_, Infallible>(Box::pin(request::answer(&gateway, request)).await) }
+        async move { Ok::<_, !>(Box::pin(request::answer(&gateway, request)).await) }
     });
     let mut connection = http1::Builder::new();
     connection.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT).max_buf_size(buffer_bytes);

@@ -1,6 +1,5 @@
 //! Carries requests from the plugin's socket, which only root can reach, to the [`Plugin`].
 
-use std::convert::Infallible;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;
@@ -58,7 +57,7 @@ impl Server {
 async fn serve(plugin: Arc<Plugin>, stream: UnixStream) {
     let service = service_fn(move |request: hyper::Request<Incoming>| {
         let plugin = plugin.clone();
-        async move { Ok::<_, Infallible>(encode(answer(plugin, request).await)) }
+        async move { Ok::<_, !>(encode(answer(plugin, request).await)) }
     });
     if let Err(error) = http1::Builder::new().serve_connection(TokioIo::new(stream), service).await {
         tracing::debug!(%error, "a connection of Docker broke");

@@ -9,7 +9,7 @@ import { session } from './session.js';
 
 const NOUNS = { session: 'session', invitation: 'invitation', s3: 'S3 key', smb: 'SMB password', webdav: 'WebDAV password', pair: 'pair key' };
 
-/** @typedef {{id: string, name: string, kind: keyof NOUNS, device: string, created: string, until: ?string, is_current: boolean}} Child */
+/** @typedef {{id: string, name: string, kind: keyof typeof NOUNS, device: string, created: string, until: ?string, is_current: boolean}} Child */
 
 /** @param {HTMLElement} main */
 export function show(main) {

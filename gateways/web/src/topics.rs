@@ -1,6 +1,5 @@
 //! Follows topics, and publishes to them. The page is a client of the brokers like any other, with the rights of the key.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -112,13 +111,12 @@ impl Page {
                 if until_ms.is_some_and(|until_ms| until_ms <= clock.unix_ms()) {
                     return None;
                 }
-                Some((Ok::<_, Infallible>(Frame::data(event)), (topics, permit, None)))
+                Some((Ok::<_, !>(Frame::data(event)), (topics, permit, None)))
             }
         });
         let events = events.take_until(self.sign_outs.clone().wait_for(session.id));
         let mut response = status(StatusCode::OK);
-        *response.body_mut() =
-            StreamBody::new(events).map_err(|never: Infallible| match never {}).boxed_unsync();
+        *response.body_mut() = StreamBody::new(events).map_err(|never| never).boxed_unsync();
         response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/event-stream"));
         // Otherwise nginx holds messages back until its buffer is full.
         response.headers_mut().insert("x-accel-buffering", HeaderValue::from_static("no"));

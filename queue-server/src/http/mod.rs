@@ -12,7 +12,6 @@ mod pages;
 mod request_line;
 mod sample;
 
-use std::convert::Infallible;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -144,7 +143,7 @@ async fn serve_on(
             false => Box::pin(answer(context, request)).await,
         };
         line.await_next();
-        Ok::<_, Infallible>(response)
+        Ok::<_, !>(response)
     });
     let mut connection = http1::Builder::new();
     connection.timer(TokioTimer::new()).max_buf_size(MAX_HEAD_BYTES);

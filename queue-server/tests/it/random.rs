@@ -7,7 +7,7 @@ use bytes::Bytes;
 use gossamer_proto::v1::{Code, Failure};
 use gossamer_queue_server::queue::{Bounds, Effect, Queue, Queues, Submission};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tokio::time::{Duration, Instant};
 
 const BOUNDS: Bounds = Bounds { items: 20, bytes: 150 };

@@ -7,7 +7,7 @@ use gossamer_records::v1;
 use gossamer_world::memory::Memory;
 use prost::Message;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tokio::time::Instant;
 
 use super::*;

@@ -5,7 +5,7 @@ use gossamer_records::v1::{DiskUse, Retained, Usage};
 use gossamer_world::Blocking;
 use gossamer_world::memory::Memory;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::*;
 use crate::extents::compact::compact_one;

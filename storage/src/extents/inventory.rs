@@ -135,23 +135,23 @@ fn encode(header: &ExtentHeader, length: u64, records: &Records) -> Vec<u8> {
 /// Returns the records, if these bytes are the whole inventory of the extent with this header and length.
 fn decode(bytes: &[u8], header: &ExtentHeader, length: u64) -> Option<Records> {
     let (checked, crc) = bytes.split_last_chunk()?;
-    let entries = checked.strip_prefix(&head(header, length)[..])?.chunks_exact(ENTRY_BYTES);
-    if crc32fast::hash(checked) != u32::from_le_bytes(*crc) || !entries.remainder().is_empty() {
+    let (entries, rest) = checked.strip_prefix(&head(header, length)[..])?.as_chunks::<ENTRY_BYTES>();
+    if crc32fast::hash(checked) != u32::from_le_bytes(*crc) || !rest.is_empty() {
         return None;
     }
-    let record = |entry: &[u8]| {
+    let record = |entry: &[u8; ENTRY_BYTES]| {
         let (hash, mut place) = entry.split_at(Hash::BYTES);
         let at = Location { extent: header.number, offset: place.get_u64_le(), length: place.get_u32_le() };
         let is_within = at.offset < length && at.end() <= length && at.length as usize <= CHUNK_BYTES;
         is_within.then_some((Hash::try_from(hash).ok()?, at))
     };
-    entries.map(record).collect()
+    entries.iter().map(record).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use rand::rngs::SmallRng;
-    use rand::{Rng, SeedableRng};
+    use rand::{RngExt, SeedableRng};
 
     use super::*;
 

@@ -115,7 +115,7 @@ impl ExtentHeader {
 
     /// Decodes the first copy that is undamaged.
     pub(super) fn decode(bytes: &[u8]) -> DecodedHeader {
-        for copy in bytes.chunks_exact(HEADER_COPY_BYTES).take(2) {
+        for copy in bytes.as_chunks::<HEADER_COPY_BYTES>().0.iter().take(2) {
             if &copy[..8] != EXTENT_MAGIC || number32(copy, 60) != crc32fast::hash(&copy[..60]) {
                 continue;
             }

@@ -66,7 +66,7 @@ mod tests {
 
     use bytes::Bytes;
     use rand::rngs::SmallRng;
-    use rand::{Rng, SeedableRng};
+    use rand::{RngExt, SeedableRng};
 
     use super::*;
 

@@ -16,7 +16,7 @@ use gossamer_storage::position::Position;
 use gossamer_world::World;
 use gossamer_world::memory::Memory;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 const NODE: u64 = 0;
 

@@ -94,7 +94,8 @@ fn entries(mut bytes: &[u8]) -> Vec<Entry> {
             }
             1 => v1::Batch::decode(part).map_or(Payload::Blank, Payload::Batch),
             _ => {
-                let commands = part.chunks_exact(4).map(|it| command(it, index, membership)).collect();
+                let commands =
+                    part.as_chunks::<4>().0.iter().map(|it| command(it, index, membership)).collect();
                 Payload::Batch(v1::Batch { commands, now_ms: index * 1000, ..Default::default() })
             }
         };

@@ -80,7 +80,7 @@ pub fn changes(bytes: &[u8]) -> Vec<Change> {
         kind: part[3],
         value: part[4],
     };
-    bytes.chunks_exact(5).take(32).map(change).collect()
+    bytes.as_chunks::<5>().0.iter().take(32).map(|it| change(it)).collect()
 }
 
 /// The damage that was done to an image.

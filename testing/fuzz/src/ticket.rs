@@ -22,7 +22,7 @@ pub fn run(bytes: &[u8]) {
     let ticket = tickets.issue(&grant);
     assert_eq!(tickets.check(&ticket), Ok(grant));
     let mut changed = ticket.to_vec();
-    for pair in bytes.chunks_exact(2) {
+    for pair in bytes.as_chunks::<2>().0 {
         let at = usize::from(pair[0]) % changed.len();
         changed[at] ^= pair[1];
     }

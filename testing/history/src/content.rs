@@ -4,7 +4,7 @@
 use bytes::Bytes;
 use gossamer_proto::limits::{CHUNK_BYTES, INLINE_BYTES};
 use rand::rngs::SmallRng;
-use rand::{Rng, RngCore, SeedableRng};
+use rand::{Rng, RngExt, SeedableRng};
 
 use crate::Value;
 

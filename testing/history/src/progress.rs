@@ -10,7 +10,7 @@ use gossamer_proto::health::Health;
 use gossamer_proto::limits::CHUNK_BYTES;
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom;
-use rand::{RngCore, SeedableRng};
+use rand::{Rng, SeedableRng};
 use tokio::time::{sleep, timeout};
 
 /// How long a fault of a minority may hold up writes. The client's patience has to be longer.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use gossamer_pair::STATE_FOLDER;
-use rand::Rng;
+use rand::RngExt;
 
 use crate::content::Content;
 use crate::disk::paths::descend;

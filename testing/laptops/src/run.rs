@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use gossamer_pair::known_bug::{self, KnownBug};
 use gossamer_pair::{Mode, Order};
-use rand::Rng;
+use rand::RngExt;
 
 use crate::Violation;
 use crate::agreement::check_agreement;

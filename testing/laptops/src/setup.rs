@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 
@@ -51,15 +51,15 @@ impl Setup {
         let fault_count = if scenario == Scenario::Faults { random.random_range(1..=6) } else { 0 };
         let leaf_count = random.random_range(2..=6);
         let folder_count = random.random_range(0..=3);
-        let mut leaves: Vec<_> = LEAVES.choose_multiple(random, leaf_count).copied().collect();
+        let mut leaves: Vec<_> = LEAVES.sample(random, leaf_count).copied().collect();
         if scenario != Scenario::Turns && random.random_ratio(1, 8) {
             leaves.push(REFUSED_LEAF);
         }
         Setup {
             scenario,
-            faults: Fault::ALL.choose_multiple(random, fault_count).copied().collect(),
+            faults: Fault::ALL.sample(random, fault_count).copied().collect(),
             leaves,
-            folders: FOLDERS.choose_multiple(random, folder_count).copied().chain([""]).collect(),
+            folders: FOLDERS.sample(random, folder_count).copied().chain([""]).collect(),
             tick: Duration::from_millis([4, 1000][random.random_range(0..2)]),
             pace: [10, 60, 300, 1000][random.random_range(0..4)],
             feed_lag: Duration::from_millis([0, 50, 2000][random.random_range(0..3)]),

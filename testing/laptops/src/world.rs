@@ -11,7 +11,7 @@ use std::time::Duration;
 use gossamer_pair::{Clock, Modified};
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::content::Content;
 use crate::disk::Disk;

@@ -11,7 +11,7 @@ use gossamer_drip::id::{NodeId, Run};
 use gossamer_drip::member::{Action, Event, Member, Message, Now, Outcome, State, Write};
 use rand::rngs::SmallRng;
 use rand::seq::IteratorRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 /// Time from one heartbeat to the next.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
@@ -44,7 +44,7 @@ pub fn run(seed: u64, nodes: usize) -> Result<Vec<(&'static str, f64)>> {
     let mut measured =
         vec![("a write is everywhere", ms(everywhere)), ("messages per write and link", messages)];
 
-    let rivals = (0..nodes).choose_multiple(&mut mesh.random, 10);
+    let rivals = (0..nodes).sample(&mut mesh.random, 10);
     let requests: Vec<u64> = rivals.into_iter().map(|rival| mesh.write(rival)).collect();
     let first = mesh.until(|mesh| requests.iter().any(|request| mesh.written.contains(request)))?;
     let others = mesh.until(|mesh| requests.iter().all(|request| mesh.written.contains(request)))?;
@@ -72,7 +72,7 @@ pub fn run(seed: u64, nodes: usize) -> Result<Vec<(&'static str, f64)>> {
         measured.push((what, ms(mesh.write_everywhere()?)));
         mesh.advance(4 * HEARTBEAT_INTERVAL);
     }
-    for node in (0..nodes).choose_multiple(&mut mesh.random, nodes / 10) {
+    for node in (0..nodes).sample(&mut mesh.random, nodes / 10) {
         mesh.members[node] = None;
     }
     measured.push(("a tenth of the nodes lost power", ms(mesh.write_everywhere()?)));

@@ -13,7 +13,7 @@ use gossamer_proto::trust::Trust;
 use gossamer_world::World;
 use gossamer_world::memory::Memory;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use serde::{Deserialize, Serialize};
 use turmoil::{Builder, Sim};
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use gossamer_cluster_node::storage::extents::Provision;
 use gossamer_proto::level;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 
 /// Number of clients.

@@ -12,7 +12,7 @@ use gossamer_proto::hash::Hash;
 use gossamer_proto::history::DAY_MS;
 use gossamer_proto::limits::LIST_PAGE;
 use gossamer_proto::v1::{self, command::Kind, history_change, mount_change};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 

@@ -13,7 +13,7 @@ use gossamer_proto::hash::Hash;
 use gossamer_proto::health::connected_reports;
 use gossamer_proto::outage;
 use gossamer_proto::v1::{self, Duty, command::Kind};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use tokio::time::{Instant, sleep};
 

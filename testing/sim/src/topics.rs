@@ -26,7 +26,7 @@ use gossamer_broker::codec::packet::Publish;
 use gossamer_world::memory::Memory;
 use rand::rngs::SmallRng;
 use rand::seq::IteratorRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tokio::task::JoinSet;
 use turmoil::{Builder, Sim};
 
@@ -269,7 +269,7 @@ fn drive(
             next = now + random.random_range(FAULT_INTERVAL_RANGE.0..FAULT_INTERVAL_RANGE.1);
             let until = now + random.random_range(FAULT_DURATION_RANGE.0..FAULT_DURATION_RANGE.1);
             let alive = machines.iter().filter(|machine| machine.until.get() <= now);
-            let some = alive.choose_multiple(random, 2);
+            let some = alive.sample(random, 2);
             match some[..] {
                 // At most about a quarter of the brokers are dead at a time, because a run with few living ones would test little.
                 [one, _] if random.random() && dead(machines, now) * 4 < machines.len() => {

@@ -11,7 +11,7 @@ use gossamer_proto::limits::{TREE_ANSWER, TREE_BEAT};
 use gossamer_proto::v1::{TreeMember, Whereabouts};
 use rand::rngs::SmallRng;
 use rand::seq::{IteratorRandom, SliceRandom};
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 /// The numbers of children that nodes accept, each for a quarter of the nodes.
 const CAPACITIES: [u32; 4] = [1, 2, 4, 8];
@@ -133,7 +133,7 @@ impl SimulatedTree {
     /// Kills this many nodes, but not the leader.
     fn kill(&mut self, count: usize) {
         let others = self.living.keys().copied().filter(|id| *id != self.leader);
-        for id in others.choose_multiple(&mut self.random, count) {
+        for id in others.sample(&mut self.random, count) {
             self.living.remove(&id);
         }
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use gossamer_client::{Client, Stored};
 use gossamer_history::perform::{self, Record};
 use gossamer_history::{Call, Condition, Name, Operation, Return, Value};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 
 use crate::coverage::Counter;

@@ -11,7 +11,7 @@ use gossamer_world::memory::Memory;
 use gossamer_world::network::BoxFuture;
 use gossamer_world::{Blocking, Clock, Connection, Listener, Network, Random, Stream, World};
 use rand::rngs::SmallRng;
-use rand::{RngCore, SeedableRng};
+use rand::{Rng, SeedableRng};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use turmoil::net::{TcpListener, TcpStream};
 

@@ -68,13 +68,9 @@ pub fn built_program() -> PathBuf {
         return path.into();
     }
     let test = std::env::current_exe().unwrap();
-    let path = test.ancestors().nth(2).unwrap().join("gossamer");
-    assert!(
-        path.exists(),
-        "{} is missing: `cargo build` makes it, as does `./test`; or set GOSSAMER",
-        path.display()
-    );
-    path
+    // How deep Cargo puts a test is its own affair.
+    let found = test.ancestors().map(|folder| folder.join("gossamer")).find(|path| path.is_file());
+    found.expect("the program is missing: `cargo build` makes it, as does `./test`; or set GOSSAMER")
 }
 
 /// A command without the user's own settings, which are meant for other clusters.

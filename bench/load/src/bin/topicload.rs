@@ -2,7 +2,6 @@
 //!
 //! All clients are threads of this process, so that one clock measures how long a message takes.
 
-use std::convert::Infallible;
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
@@ -108,7 +107,7 @@ impl Run {
         }
     }
 
-    fn subscribe(&self, at: usize, broker: SocketAddr) -> Result<Infallible> {
+    fn subscribe(&self, at: usize, broker: SocketAddr) -> Result<!> {
         let (load, subscriber) = (&self.load, &self.subscribers[at]);
         let mut stream = load.connect(broker, &format!("load-{at}"))?;
         let subscribe: &[u8] = match (load.nats, load.rate) {

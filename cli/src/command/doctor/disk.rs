@@ -86,7 +86,7 @@ impl DiskSpace {
         let reported = self.member.as_ref().zip(description).and_then(|(member, description)| {
             let mut reports = description.nodes.iter().filter_map(|node| node.report.as_ref());
             let own = reports.find(|report| report.id == member.node_id)?;
-            Some(own.reserve_bytes).filter(|_| description.cluster_id == member.cluster_id)
+            (description.cluster_id == member.cluster_id).then_some(own.reserve_bytes)
         });
         reported.filter(|reserve| *reserve > 0).unwrap_or(RESERVE_BYTES)
     }

@@ -114,7 +114,7 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeMount, term: u64) -> Ans
         }
         Some(mount_change::Kind::Acquire(lease)) if exists(lead, own, by) => {
             if let Err(answer) = hear(lead, own, term).await {
-                return answer;
+                return *answer;
             }
             // Mounts ask again and again while they wait, which must not fill the log.
             let catalogue = lead.node.catalogue.clone();
@@ -153,7 +153,7 @@ pub(super) async fn renew(lead: &Lead, renewal: v1::RenewMount, by: u64, term: u
     if exists(lead, session, by)
         && let Err(answer) = hear(lead, session, term).await
     {
-        return answer;
+        return *answer;
     }
     match lead.node.raft.barrier(RPC).await {
         Err(error) => unavailable(error),
@@ -217,13 +217,13 @@ fn exists(lead: &Lead, session: u64, by: u64) -> bool {
 }
 
 /// Notes a sign of life, unless it comes too late.
-pub(super) async fn hear(lead: &Lead, session: u64, term: u64) -> Result<(), Answer> {
+pub(super) async fn hear(lead: &Lead, session: u64, term: u64) -> Result<(), Box<Answer>> {
     if lead.renewals.with(term, session, Mount::hear) == Some(true) {
         return Ok(());
     }
     // The first proposal to end it may have failed.
     end_after(lead, session, MAX_SILENCE, term).await;
-    Err(unavailable("this mount has been silent for too long"))
+    Err(unavailable("this mount has been silent for too long").into())
 }
 
 /// Asks for leases back, and ends their owners if they are silent. Returns an obstacle that remains.

@@ -67,7 +67,7 @@ pub(in super::super) async fn test_lock(
             let answer = Some(v1::LockAnswer { conflict, number: 0 });
             Answer::Done(outcome::Kind::Mounts(v1::MountStates { mounts: Vec::new(), answer }))
         }
-        Err(failure) => failure,
+        Err(failure) => *failure,
     }
 }
 
@@ -76,7 +76,7 @@ async fn find_conflict(
     question: v1::LockQuestion,
     by: u64,
     term: u64,
-) -> Result<Option<v1::ByteLock>, Answer> {
+) -> Result<Option<v1::ByteLock>, Box<Answer>> {
     lead.node.raft.barrier(RPC).await.map_err(unavailable)?;
     let access =
         lead.node.catalogue.access().ok_or_else(|| unavailable("this node cannot read its catalogue"))?;

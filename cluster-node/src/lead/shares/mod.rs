@@ -61,10 +61,10 @@ pub(super) async fn hear(lead: &Lead, report: v1::ReportSmb, term: u64) -> Answe
     if holds_session()
         && let Err(answer) = mounts::hear(lead, session, term).await
     {
-        return answer;
+        return *answer;
     }
     if let Err(answer) = pass_barrier(lead, term).await {
-        return answer;
+        return *answer;
     }
     Answer::Done(outcome::Kind::SmbOrder(v1::SmbOrder {
         shares: lead.node.catalogue.text(TextSetting::Shares),
@@ -91,7 +91,7 @@ pub(super) async fn list(lead: &Lead, by: u64, term: u64) -> Answer {
         return answer;
     }
     if let Err(answer) = pass_barrier(lead, term).await {
-        return answer;
+        return *answer;
     }
     let Some(access) = lead.node.catalogue.access() else {
         return unavailable("this node cannot read its catalogue");
@@ -120,10 +120,10 @@ fn with_roster<T>(lead: &Lead, term: u64, change: impl FnOnce(&mut roster::Roste
     lead.smb_rosters.with(term, server, change)
 }
 
-async fn pass_barrier(lead: &Lead, term: u64) -> Result<(), Answer> {
+async fn pass_barrier(lead: &Lead, term: u64) -> Result<(), Box<Answer>> {
     match lead.node.raft.barrier(RPC).await {
-        Err(error) => Err(unavailable(error)),
-        Ok(at) if at.term != term => Err(unavailable("this node no longer leads")),
+        Err(error) => Err(unavailable(error).into()),
+        Ok(at) if at.term != term => Err(unavailable("this node no longer leads").into()),
         Ok(_) => Ok(()),
     }
 }

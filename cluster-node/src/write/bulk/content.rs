@@ -1,7 +1,6 @@
 //! Looks up and protects the part of a file's content that lies in some shards.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{CHUNK_BYTES, HAVE_HASHES, SEAL_PAUSE};
@@ -60,7 +59,7 @@ impl Content {
     }
 
     /// Protects them again after each Collect, for as long as a seal takes.
-    pub(super) async fn keep(&self, context: &WriteContext) -> Result<Infallible, PinError> {
+    pub(super) async fn keep(&self, context: &WriteContext) -> Result<!, PinError> {
         let mut number = context.node.catalogue.collect_number();
         loop {
             sleep(SEAL_PAUSE).await;

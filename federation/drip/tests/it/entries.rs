@@ -8,7 +8,7 @@ use gossamer_drip::entry::{
 use gossamer_drip::id::NodeId;
 use gossamer_drip::store::Store;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 const NODE: &str = "000000000000000000000000000000ab";
 

@@ -10,7 +10,7 @@ use gossamer_drip::log::{Log, OpenError, OpenedFolder, SaveError};
 use gossamer_world::memory::Memory;
 use gossamer_world::{Blocking, World};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 const DIR: &str = "/drip";
 

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use gossamer_drip::entry::{If, Key, Value};
 use gossamer_drip::id::Digest;
 use gossamer_drip::member::{Outcome, State};
-use rand::Rng;
+use rand::RngExt;
 
 use mesh::Mesh;
 

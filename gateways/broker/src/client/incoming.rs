@@ -1,6 +1,5 @@
 //! Reads a client's packets and carries them out.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -45,11 +44,7 @@ struct Incoming<'a> {
 }
 
 impl Incoming<'_> {
-    async fn serve(
-        &mut self,
-        reader: &mut (impl AsyncRead + Unpin),
-        arrived: BytesMut,
-    ) -> Result<Infallible, End> {
+    async fn serve(&mut self, reader: &mut (impl AsyncRead + Unpin), arrived: BytesMut) -> Result<!, End> {
         let slots = &self.context.large_packet_slots;
         let mut reader =
             PacketReader::new(reader, arrived, self.client.version, self.client.idle_timeout, slots);
@@ -149,7 +144,7 @@ impl Incoming<'_> {
                 let ack = Ack::new(publish.id, reason::SUCCESS);
                 state.answer_in_turn(self.client.by, Packet::Ack(Step::Received, ack));
             }
-            return Ok(Some(publish).filter(|_| !is_again));
+            return Ok((!is_again).then_some(publish));
         }
         if publish.topic.starts_with('$') || !self.client.account.may_publish(&publish.topic) {
             let why = if publish.topic.starts_with('$') {

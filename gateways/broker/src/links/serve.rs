@@ -1,6 +1,5 @@
 //! Serves the other brokers.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use gossamer_proto::channel::Expect;
@@ -33,7 +32,7 @@ pub(crate) async fn serve(context: Arc<BrokerContext>, mut accepted: Accepted, e
     let served = listener::server(STANDING_KEEP_ALIVE)
         .layer(InterceptorLayer::new(expect))
         .add_service(service)
-        .serve_with_incoming(tokio_stream::once(Ok::<_, Infallible>(accepted.into_grpc())));
+        .serve_with_incoming(tokio_stream::once(Ok::<_, !>(accepted.into_grpc())));
     if let Err(error) = served.await {
         tracing::debug!(%from, %error, "another broker cannot be served");
     }

@@ -1,6 +1,5 @@
 //! Gets messages for clients of this broker from another one.
 
-use std::convert::Infallible;
 use std::error::Error as _;
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
@@ -67,7 +66,7 @@ async fn take(
     cluster: &dyn Cluster,
     node: u64,
     has_begun: &mut bool,
-) -> Result<Infallible, Status> {
+) -> Result<!, Status> {
     let caller = cluster.caller(node).ok_or_else(|| Status::unavailable("its address is not known"))?;
     let mut caller = caller.max_decoding_message_size(MESSAGE_BYTES);
     let (first, wake) = context.state().open_inlet(node);

@@ -169,7 +169,7 @@ impl BrokerState {
                 parcels.kept.push(message.to_wire(now));
                 last = message.topic.clone();
             }
-            outlet.retained_after = Some(last).filter(|_| !parcels.kept_all);
+            outlet.retained_after = (!parcels.kept_all).then_some(last);
         }
         Ok(Some(parcels))
     }

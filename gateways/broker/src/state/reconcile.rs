@@ -204,7 +204,7 @@ impl BrokerState {
                 continue;
             };
             if !wanted.contains(client) {
-                restored.unknown_to.extend(Some(answer.process).filter(|_| !undecided.contains(client)));
+                restored.unknown_to.extend((!undecided.contains(client)).then_some(answer.process));
             } else if index < request.offered.len() && restored.is_offered {
                 self.hand_over(client, node, now);
             } else {

@@ -46,7 +46,7 @@ impl BrokerState {
             } else if !account.may_subscribe(&filter) {
                 Some(reason::NOT_AUTHORIZED)
             } else {
-                Some(reason::QUOTA).filter(|_| known.is_none() && !self.has_room_for(by.session, &filter))
+                (known.is_none() && !self.has_room_for(by.session, &filter)).then_some(reason::QUOTA)
             };
             reasons.push(refused.unwrap_or(options.qos as u8));
             if let Some(refused) = refused {

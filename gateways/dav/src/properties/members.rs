@@ -38,7 +38,7 @@ impl Members {
             client: store.client.clone(),
             tree: store.tree.clone(),
             folder: folder.to_owned(),
-            list: Some(list).filter(|_| !folder.is_empty()),
+            list: (!folder.is_empty()).then_some(list),
             page: VecDeque::new(),
             implied: BTreeSet::new(),
         };

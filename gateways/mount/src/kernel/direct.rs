@@ -8,15 +8,15 @@ use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::SystemTime;
 
 use fuser::asynchronous::AsyncAdapter;
 use fuser::{
-    AccessFlags, BsdFileFlags, CopyFileRangeFlags, Errno, FileHandle, Filesystem, Forget, INodeNo,
-    IoctlFlags, KernelConfig, LockOwner, OpenFlags, Owner, PollEvents, PollFlags, PollNotifier, RenameFlags,
-    ReplyAttr, ReplyBmap, ReplyCreate, ReplyData, ReplyDirectory, ReplyDirectoryPlus, ReplyEmpty, ReplyEntry,
-    ReplyIoctl, ReplyLock, ReplyLseek, ReplyOpen, ReplyPoll, ReplyStatfs, ReplyStatx, ReplyWrite, ReplyXattr,
-    Request, RequestId, StatxMask, TimeOrNow, WriteFlags,
+    AccessFlags, CopyFileRangeFlags, Errno, FallocateFlags, FileHandle, FileType, Filesystem, Forget,
+    INodeNo, IoctlFlags, KernelConfig, LockOwner, LockType, Mode, OpenFlags, Owner, PollEvents, PollNotifier,
+    RenameFlags, ReplyAttr, ReplyBmap, ReplyCopyFileRange, ReplyCreate, ReplyData, ReplyDirectory,
+    ReplyDirectoryPlus, ReplyEmpty, ReplyEntry, ReplyIoctl, ReplyLock, ReplyLseek, ReplyOpen, ReplyPoll,
+    ReplyStatfs, ReplyStatx, ReplyWrite, ReplyXattr, Request, RequestId, SecurityContext, SetAttr, StatxMask,
+    Whence, WriteFlags, XattrFlags,
 };
 use tokio::runtime::Handle;
 
@@ -92,18 +92,17 @@ impl Filesystem for Direct {
         forget(ino: INodeNo, nlookup: u64);
         batch_forget(nodes: &[Forget]);
         getattr(ino: INodeNo, fh: Option<FileHandle>, reply: ReplyAttr);
-        statx(ino: INodeNo, fh: Option<FileHandle>, flags: u32, mask: StatxMask, reply: ReplyStatx);
-        setattr(ino: INodeNo, mode: Option<u32>, uid: Option<u32>, gid: Option<u32>, size: Option<u64>,
-            atime: Option<TimeOrNow>, mtime: Option<TimeOrNow>, ctime: Option<SystemTime>, fh: Option<FileHandle>,
-            crtime: Option<SystemTime>, chgtime: Option<SystemTime>, bkuptime: Option<SystemTime>, flags: Option<BsdFileFlags>,
-            kill_suid_gid: bool, reply: ReplyAttr);
+        statx(ino: INodeNo, fh: Option<FileHandle>, mask: StatxMask, reply: ReplyStatx);
+        setattr(ino: INodeNo, changes: SetAttr, fh: Option<FileHandle>, kill_suid_gid: bool, reply: ReplyAttr);
         readlink(ino: INodeNo, reply: ReplyData);
-        mknod(parent: INodeNo, name: &OsStr, mode: u32, umask: u32, rdev: u32, owner: Owner, reply: ReplyEntry);
-        mkdir(parent: INodeNo, name: &OsStr, mode: u32, umask: u32, owner: Owner, reply: ReplyEntry);
-        symlink(parent: INodeNo, link_name: &OsStr, target: &Path, owner: Owner, reply: ReplyEntry);
-        create(parent: INodeNo, name: &OsStr, mode: u32, umask: u32, flags: i32, kill_suid_gid: bool, owner: Owner,
-            reply: ReplyCreate);
-        tmpfile(parent: INodeNo, mode: u32, umask: u32, flags: i32, kill_suid_gid: bool, owner: Owner, reply: ReplyCreate);
+        mknod(parent: INodeNo, name: &OsStr, kind: FileType, mode: Mode, umask: Mode, rdev: u32, owner: Owner,
+            labels: &[SecurityContext<'_>], reply: ReplyEntry);
+        mkdir(parent: INodeNo, name: &OsStr, mode: Mode, umask: Mode, owner: Owner, labels: &[SecurityContext<'_>], reply: ReplyEntry);
+        symlink(parent: INodeNo, link_name: &OsStr, target: &Path, owner: Owner, labels: &[SecurityContext<'_>], reply: ReplyEntry);
+        create(parent: INodeNo, name: &OsStr, mode: Mode, umask: Mode, flags: OpenFlags, kill_suid_gid: bool, owner: Owner,
+            labels: &[SecurityContext<'_>], reply: ReplyCreate);
+        tmpfile(parent: INodeNo, mode: Mode, umask: Mode, flags: OpenFlags, kill_suid_gid: bool, owner: Owner,
+            labels: &[SecurityContext<'_>], reply: ReplyCreate);
         unlink(parent: INodeNo, name: &OsStr, reply: ReplyEmpty);
         rmdir(parent: INodeNo, name: &OsStr, reply: ReplyEmpty);
         rename(parent: INodeNo, name: &OsStr, new_parent: INodeNo, new_name: &OsStr, flags: RenameFlags, owner: Option<Owner>,
@@ -117,10 +116,10 @@ impl Filesystem for Direct {
             lock_owner: Option<LockOwner>, reply: ReplyWrite);
         flush(ino: INodeNo, fh: FileHandle, lock_owner: LockOwner, reply: ReplyEmpty);
         fsync(ino: INodeNo, fh: FileHandle, datasync: bool, reply: ReplyEmpty);
-        getlk(ino: INodeNo, fh: FileHandle, lock_owner: LockOwner, start: u64, end: u64, typ: i32, pid: u32, reply: ReplyLock);
-        setlk(ino: INodeNo, fh: FileHandle, lock_owner: LockOwner, start: u64, end: u64, typ: i32, pid: u32, sleep: bool,
+        getlk(ino: INodeNo, fh: FileHandle, lock_owner: LockOwner, start: u64, end: u64, kind: LockType, reply: ReplyLock);
+        setlk(ino: INodeNo, fh: FileHandle, lock_owner: LockOwner, start: u64, end: u64, kind: LockType, pid: u32, sleep: bool,
             reply: ReplyEmpty);
-        flock(ino: INodeNo, fh: FileHandle, lock_owner: LockOwner, typ: i32, pid: u32, sleep: bool, reply: ReplyEmpty);
+        flock(ino: INodeNo, fh: FileHandle, lock_owner: LockOwner, kind: LockType, pid: u32, sleep: bool, reply: ReplyEmpty);
         readdir(ino: INodeNo, fh: FileHandle, offset: u64, reply: ReplyDirectory);
         readdirplus(ino: INodeNo, fh: FileHandle, offset: u64, reply: ReplyDirectoryPlus);
         opendir(ino: INodeNo, flags: OpenFlags, reply: ReplyOpen);
@@ -129,13 +128,13 @@ impl Filesystem for Direct {
         statfs(ino: INodeNo, reply: ReplyStatfs);
         syncfs(ino: INodeNo, reply: ReplyEmpty);
         access(ino: INodeNo, mask: AccessFlags, reply: ReplyEmpty);
-        setxattr(ino: INodeNo, name: &OsStr, value: &[u8], flags: i32, position: u32, reply: ReplyEmpty);
+        setxattr(ino: INodeNo, name: &OsStr, value: &[u8], flags: XattrFlags, position: u32, kill_sgid: bool, reply: ReplyEmpty);
         removexattr(ino: INodeNo, name: &OsStr, reply: ReplyEmpty);
-        fallocate(ino: INodeNo, fh: FileHandle, offset: u64, length: u64, mode: i32, reply: ReplyEmpty);
-        lseek(ino: INodeNo, fh: FileHandle, offset: i64, whence: i32, reply: ReplyLseek);
+        fallocate(ino: INodeNo, fh: FileHandle, offset: u64, length: u64, mode: FallocateFlags, reply: ReplyEmpty);
+        lseek(ino: INodeNo, fh: FileHandle, offset: u64, whence: Whence, reply: ReplyLseek);
         copy_file_range(ino_in: INodeNo, fh_in: FileHandle, offset_in: u64, ino_out: INodeNo, fh_out: FileHandle,
-            offset_out: u64, len: u64, flags: CopyFileRangeFlags, reply: ReplyWrite);
-        poll(ino: INodeNo, fh: FileHandle, ph: PollNotifier, events: PollEvents, flags: PollFlags, reply: ReplyPoll);
+            offset_out: u64, len: u64, flags: CopyFileRangeFlags, reply: ReplyCopyFileRange);
+        poll(ino: INodeNo, fh: FileHandle, events: PollEvents, notifier: Option<PollNotifier>, reply: ReplyPoll);
         ioctl(ino: INodeNo, fh: FileHandle, flags: IoctlFlags, cmd: u32, in_data: &[u8], out_size: u32, reply: ReplyIoctl);
         bmap(ino: INodeNo, blocksize: u32, idx: u64, reply: ReplyBmap);
     }

@@ -13,7 +13,7 @@ use fuser::asynchronous::{
 };
 use fuser::{
     Errno, FallocateFlags, FileHandle, FopenFlags, Forget, INodeNo, InitFlags, KernelConfig, LockOwner,
-    LockType, Mode, OpenFlags, Owner, RenameFlags, WriteFlags, XattrFlags,
+    LockType, Mode, OpenFlags, Owner, RenameFlags, SecurityContext, WriteFlags, XattrFlags,
 };
 use gossamer_client::Bytes;
 use gossamer_client::mount::{CHUNK_BYTES, Replace};
@@ -50,6 +50,8 @@ impl AsyncFilesystem for Requests {
             | InitFlags::FUSE_PARALLEL_DIROPS;
         let wanted =
             InitFlags::FUSE_POSIX_LOCKS | InitFlags::FUSE_FLOCK_LOCKS | (listings & config.capabilities());
+        // With this, the pieces of a direct write could be appended out of order, and no signal would end their wait.
+        config.remove_capabilities(InitFlags::FUSE_ASYNC_DIO);
         // These only tune the speed.
         let _ = config.set_max_write(CHUNK_BYTES as u32);
         let _ = config.set_max_background(MAX_BACKGROUND_REQUESTS);
@@ -98,6 +100,7 @@ impl AsyncFilesystem for Requests {
         _: Mode,
         rdev: u32,
         owner: Owner,
+        _: &[SecurityContext<'_>],
     ) -> Result<EntryResponse> {
         let new = convert::special(kind, mode, rdev, owner).ok_or(Errno::EINVAL)?;
         self.wait(cx, self.0.make(name(cx, parent, part), new)).await.map(|it| entry(cx, it))
@@ -111,6 +114,7 @@ impl AsyncFilesystem for Requests {
         mode: Mode,
         _: Mode,
         owner: Owner,
+        _: &[SecurityContext<'_>],
     ) -> Result<EntryResponse> {
         let new = new(FileType::Directory, mode, owner);
         self.wait(cx, self.0.make(name(cx, parent, part), new)).await.map(|it| entry(cx, it))
@@ -123,6 +127,7 @@ impl AsyncFilesystem for Requests {
         part: &OsStr,
         target: &Path,
         owner: Owner,
+        _: &[SecurityContext<'_>],
     ) -> Result<EntryResponse> {
         let content = Bytes::copy_from_slice(target.as_os_str().as_bytes());
         let new = New { content, ..new(FileType::Symlink, Mode::from_bits_retain(0o777), owner) };
@@ -139,6 +144,7 @@ impl AsyncFilesystem for Requests {
         flags: OpenFlags,
         _: bool,
         owner: Owner,
+        _: &[SecurityContext<'_>],
     ) -> Result<(EntryResponse, OpenResponse)> {
         let new = new(FileType::RegularFile, mode, owner);
         match self.wait(cx, self.0.create(name(cx, parent, part), new, purpose(flags), cx.pid())).await {
@@ -405,6 +411,7 @@ impl AsyncFilesystem for Requests {
         name: &OsStr,
         value: &[u8],
         flags: XattrFlags,
+        _: bool,
     ) -> Result<()> {
         let stored = convert::xattr_name(cx.pid(), name);
         if stored.is_err() && !convert::is_plain_acl(name, value) {

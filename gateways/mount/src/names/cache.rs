@@ -261,7 +261,7 @@ impl Folder {
 mod tests {
     use rand::rngs::SmallRng;
     use rand::seq::IndexedRandom;
-    use rand::{Rng, SeedableRng};
+    use rand::{RngExt, SeedableRng};
 
     use super::*;
     use crate::node::plain_folder;

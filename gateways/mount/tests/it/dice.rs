@@ -5,7 +5,7 @@ use gossamer_mount::stand_in::Sharing;
 use gossamer_proto::limits::INLINE_BYTES;
 use rand::rngs::SmallRng;
 use rand::seq::{IndexedRandom, IteratorRandom};
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::model::Model;
 use crate::step::{Call, Data, Fd, IfExists, Path, Position, Side, Step};

@@ -134,7 +134,7 @@ impl Asked<'_> {
                 {
                     return Address::in_host(bucket, path);
                 }
-                Some(bucket).filter(|_| !hosts::is_usual_name(host))
+                (!hosts::is_usual_name(host)).then_some(bucket)
             }
             Host::Unlisted => None,
         };

@@ -1,6 +1,5 @@
 //! Limits the connections. One beyond the limit is still accepted, to tell its client to slow down: SDKs then back off.
 
-use std::convert::Infallible;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -100,7 +99,7 @@ pub(crate) async fn refuse(gateway: &Gateway, stream: impl AsyncRead + AsyncWrit
         let error = S3Error::slow_down("this machine has too many connections; open fewer, and try again");
         measurement.status = Some(error.status);
         let answer = with_header(error.answer(parts.uri.path(), &id), "x-amz-request-id", &id);
-        std::future::ready(Ok::<_, Infallible>(with_header(answer, "connection", "close")))
+        std::future::ready(Ok::<_, !>(with_header(answer, "connection", "close")))
     });
     let mut connection = http1::Builder::new();
     connection.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT).max_buf_size(SMALL_BUFFER_BYTES);

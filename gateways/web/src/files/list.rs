@@ -122,7 +122,7 @@ pub(crate) async fn page(
         // A key that may not read everything here gets the names in a folder instead of the folder.
         let end = listed.name[prefix.len().min(listed.name.len())..].find('/');
         let entry = end.map_or(listed.name.len(), |end| prefix.len() + end + 1);
-        response.next = Some(listed.name[..entry].to_owned()).filter(|_| more);
+        response.next = more.then(|| listed.name[..entry].to_owned());
         if entry == prefix.len() && is_folder(prefix) {
             // The record of the folder itself.
             continue;
@@ -178,7 +178,7 @@ async fn search_page(
             }
         }
         if !more || began.elapsed() >= SEARCH_TIME_LIMIT {
-            response.next = Some(after).filter(|_| more);
+            response.next = more.then_some(after);
             return Ok(response);
         }
     }

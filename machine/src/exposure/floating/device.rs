@@ -5,11 +5,11 @@ use std::net::{IpAddr, Ipv6Addr, SocketAddrV6};
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use futures_util::TryStreamExt;
+use futures_util::{FutureExt, TryStreamExt};
 use gossamer_discovery::neighbour::{self, Heard, Mac, Say};
-use rtnetlink::packet_route::address::{AddressAttribute, AddressFlags, CacheInfo};
-use rtnetlink::packet_route::link::LinkAttribute;
-use rtnetlink::{AddressAddRequest, Handle};
+use rtnetlink::packet_route::address::{AddressFlags, AddressMessage};
+use rtnetlink::packet_route::link::{LinkAttribute, LinkMessage};
+use rtnetlink::{AddressMessageBuilder, Handle};
 use rustix::thread::{CapabilitySet, capabilities};
 use socket2::{Domain, Protocol, SockAddr, SockAddrStorage, SockRef, Socket, Type};
 use tokio::net::UdpSocket;
@@ -22,6 +22,7 @@ const SOLICITED_NODES: Ipv6Addr = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 1, 0xff00, 0
 const HOP_LIMIT: u32 = 255;
 /// Longer packets are cut off.
 const PACKET_BYTES: usize = 128;
+const LISTING_ATTEMPTS: usize = 10;
 
 /// What keeps this process from holding any address. `advice` says how it gets privileges.
 pub(super) fn obstacle(advice: &str) -> Option<String> {
@@ -45,10 +46,9 @@ pub(super) struct Device {
 impl Device {
     pub(super) async fn open(index: u32, ip: IpAddr) -> io::Result<Device> {
         let (connection, netlink, _) = rtnetlink::new_connection()?;
-        let _connection = AbortOnDropHandle::new(tokio::spawn(connection));
+        let _connection = AbortOnDropHandle::new(tokio::spawn(connection.map(drop)));
         let (mut mac, mut own_macs) = (None, Vec::new());
-        let mut links = netlink.link().get().execute();
-        while let Some(link) = links.try_next().await.map_err(io_error)? {
+        for link in list_interfaces(&netlink).await? {
             let found = link.attributes.iter().find_map(|attribute| match attribute {
                 LinkAttribute::Address(bytes) => bytes[..].try_into().ok().map(Mac),
                 _ => None,
@@ -73,30 +73,28 @@ impl Device {
 
     /// Fails if the interface has the address already, which would otherwise begin to expire.
     pub(super) async fn add(&self, lifetime: Duration) -> io::Result<()> {
-        self.request(lifetime).execute().await.map_err(io_error)
+        self.netlink.address().add(self.message(lifetime)).execute().await.map_err(io_error)
     }
 
     pub(super) async fn renew(&self, lifetime: Duration) -> io::Result<()> {
-        self.request(lifetime).replace().execute().await.map_err(io_error)
+        self.netlink.address().replace(self.message(lifetime)).execute().await.map_err(io_error)
     }
 
     pub(super) async fn remove(&self) -> io::Result<()> {
-        let message = self.request(Duration::ZERO).message_mut().clone();
-        self.netlink.address().del(message).execute().await.map_err(io_error)
+        self.netlink.address().del(self.message(Duration::ZERO)).execute().await.map_err(io_error)
     }
 
     /// The address has no subnet and is never preferred, so the kernel does not choose it as the source of connections.
-    fn request(&self, lifetime: Duration) -> AddressAddRequest {
-        let mut request =
-            self.netlink.address().add(self.index, self.ip, if self.ip.is_ipv4() { 32 } else { 128 });
-        let mut lifetimes = CacheInfo::default();
-        lifetimes.ifa_valid = lifetime.as_secs() as u32;
-        let attributes = &mut request.message_mut().attributes;
-        attributes.push(AddressAttribute::CacheInfo(lifetimes));
-        if self.ip.is_ipv6() {
-            attributes.push(AddressAttribute::Flags(AddressFlags::Nodad | AddressFlags::Noprefixroute));
+    fn message(&self, lifetime: Duration) -> AddressMessage {
+        let address = AddressMessageBuilder::<IpAddr>::new()
+            .ifindex(self.index)
+            .lifetimes(0, lifetime.as_secs() as u32);
+        match self.ip {
+            IpAddr::V4(_) => address.address(self.ip, 32).build(),
+            IpAddr::V6(_) => {
+                address.address(self.ip, 128).flags(AddressFlags::NoDad | AddressFlags::NoPrefixRoute).build()
+            }
         }
-        request
     }
 
     pub(super) fn say(&self, say: Say) -> io::Result<()> {
@@ -130,6 +128,17 @@ impl Device {
             }
         }
     }
+}
+
+/// Linux asks for another attempt if an interface comes or goes during the listing, as when a container starts.
+async fn list_interfaces(netlink: &Handle) -> io::Result<Vec<LinkMessage>> {
+    for _ in 0..LISTING_ATTEMPTS {
+        match netlink.link().dump().execute().try_collect().await {
+            Err(rtnetlink::Error::IncompleteDump) => {}
+            listed => return listed.map_err(io_error),
+        }
+    }
+    Err(io::Error::other("its interfaces keep changing"))
 }
 
 fn socket(index: u32, ip: IpAddr) -> io::Result<Socket> {

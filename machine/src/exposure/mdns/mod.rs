@@ -133,7 +133,7 @@ struct Responder<'a> {
 }
 
 impl Responder<'_> {
-    async fn answer(&mut self, offer: &Offer) -> mdns_sd::Result<std::convert::Infallible> {
+    async fn answer(&mut self, offer: &Offer) -> mdns_sd::Result<!> {
         self.answered.retain(|name| offer.names.contains(name));
         loop {
             if offer.addresses.is_empty() {

@@ -1,4 +1,3 @@
-use std::convert::Infallible;
 use std::future::pending;
 use std::sync::{Arc, Mutex};
 
@@ -50,7 +49,7 @@ impl Pair {
         });
         let answer = service_fn(|request: Request<_>| async move {
             sleep(Duration::from_millis(request.uri().path()[1..].parse().unwrap())).await;
-            Ok::<_, Infallible>(Response::new(Empty::<Bytes>::new()))
+            Ok::<_, !>(Response::new(Empty::<Bytes>::new()))
         });
         let builder = hyper::server::conn::http2::Builder::new(TokioExecutor::new());
         tokio::spawn(builder.serve_connection(TokioIo::new(server), answer));

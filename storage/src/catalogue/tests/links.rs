@@ -6,7 +6,7 @@ use gossamer_records::v1::{self, LinkAmount, change_login::Change, command::Kind
 use gossamer_records::{level, link, login};
 use prost::Message;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::keys::{Store, grant};
 use super::random::{at, put};

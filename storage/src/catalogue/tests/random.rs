@@ -4,7 +4,7 @@ use bytes::Bytes;
 use gossamer_records::hash::Hash;
 use gossamer_records::v1::{self, command::Kind, condition};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::catalogue::{Entry, Payload};
 use crate::position::Position;

@@ -59,7 +59,7 @@ fn bits(hash: u64) -> impl Iterator<Item = usize> {
 #[cfg(test)]
 mod tests {
     use rand::rngs::SmallRng;
-    use rand::{Rng, SeedableRng};
+    use rand::{RngExt, SeedableRng};
 
     use super::*;
 

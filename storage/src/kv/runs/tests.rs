@@ -3,7 +3,7 @@ use std::sync::{Weak, mpsc};
 use std::time::Duration;
 
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::merge::URGENT_MERGE_RUNS;
 use super::*;
@@ -165,7 +165,7 @@ fn tombstones_among_old_records() {
     let runs = Arc::new(open(Arc::<Memory>::default()));
     runs.write(numbered(b'f', 0..5001, Some(""))).unwrap();
     let store = WriteBehind::new(runs.clone()).unwrap();
-    let old = [b'e', b'w'].map(|kind| numbered(kind, 0..5000, Some(""))).concat();
+    let old = b"ew".map(|kind| numbered(kind, 0..5000, Some(""))).concat();
     store.write([numbered(b'f', 0..5000, None), old].concat()).unwrap();
     assert_eq!(store.scan(b"f", b"g", 10).unwrap().len(), 1);
     let is_merged = |_| {
@@ -200,7 +200,7 @@ fn gaps() {
 fn successive_keys_share_a_block() {
     let below = Arc::<Memory>::default();
     let runs = open(below.clone());
-    let [files, old] = [b'f', b'w'].map(|kind| numbered(kind, 0..3000, Some("value")));
+    let [files, old] = b"fw".map(|kind| numbered(kind, 0..3000, Some("value")));
     runs.write([&files[..], &old].concat()).unwrap();
     let look_up = |at: usize| {
         let (key, value) = &old[at];
@@ -223,7 +223,7 @@ fn gaps_hide_nothing() {
         runs.write(batch).unwrap();
     };
     // These rows keep the tombstones from being merged away.
-    write([b'a', b'b', b'c'].map(|kind| numbered(kind, 0..u16::MAX, Some(""))).concat());
+    write(b"abc".map(|kind| numbered(kind, 0..u16::MAX, Some(""))).concat());
     write(numbered(b'f', 0..3000, Some("")));
     for _ in 0..600 {
         let [removed, stored, from] = [(); 3].map(|()| random.random_range(0..3000));
@@ -280,7 +280,7 @@ fn killed() {
     for _ in 0..400 {
         let left = AtomicUsize::new(random.random_range(0..30));
         let before = move |_: &Batch| {
-            let left = left.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1));
+            let left = left.try_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1));
             left.map(drop).map_err(|_| BackendError::Store("killed".to_owned()))
         };
         let runs = open(Arc::new(SpyBackend { rows: below.clone(), before }));
@@ -348,7 +348,7 @@ fn blocks_that_are_lost() {
 #[test]
 fn summaries() {
     let below = Arc::<Memory>::default();
-    let rows = |value| [b'L', b'f'].map(|kind| numbered(kind, 0..40_000, value)).concat();
+    let rows = |value| b"Lf".map(|kind| numbered(kind, 0..40_000, value)).concat();
     Runs::open(below.clone()).unwrap().write(rows(Some("value"))).unwrap();
     for from in [block_key(1, b"f"), after(&summary::key(1))] {
         let (at, value) = below.scan(&from, b"\xff", 1).unwrap().remove(0);

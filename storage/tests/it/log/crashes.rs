@@ -11,7 +11,7 @@ use gossamer_world::Files;
 use gossamer_world::files::Mode;
 use gossamer_world::memory::Memory;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::{Contents, DIR, open, process};
 

@@ -8,7 +8,7 @@ use std::path::Path;
 use gossamer_cluster_node::storage::catalogue::Applied;
 use gossamer_fuzz::{FuzzTarget, TARGETS, apply};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 /// Number of mutated inputs for each target.
 const MUTATIONS_PER_TARGET: usize = 400;

@@ -4,7 +4,7 @@ use std::fmt;
 
 use bytes::Bytes;
 use rand::rngs::SmallRng;
-use rand::{RngCore, SeedableRng};
+use rand::{Rng, SeedableRng};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Content {

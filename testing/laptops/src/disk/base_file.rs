@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use redb::{BackendError, StorageBackend};
 

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use gossamer_pair::{Attributes, FolderError, Modified, STATE_FOLDER};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 
 pub(crate) use self::base_file::BaseFile;

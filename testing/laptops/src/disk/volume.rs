@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use gossamer_pair::{Modified, STATE_FOLDER, Stamp};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 
 use super::paths::{is_state, is_trash_of, is_within};

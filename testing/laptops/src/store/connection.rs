@@ -1,7 +1,7 @@
 //! The modelled cluster as the engine's [`Store`]. The world goes on while a request travels, and again while its answer does.
 
 use gossamer_pair::{Attributes, Condition, Download, Identity, Name, Record, Store, StoreError, Upload};
-use rand::Rng;
+use rand::RngExt;
 
 use super::feed::Changes;
 use super::{Stored, Write};

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use gossamer_pair::{Change, Feed, Record, StoreError};
-use rand::Rng;
+use rand::RngExt;
 
 use super::Connection;
 use crate::world::World;

@@ -1,7 +1,7 @@
 //! The user of a laptop, and their programs. An act that makes no sense at the moment is left out.
 
 use gossamer_pair::{Attributes, Modified};
-use rand::Rng;
+use rand::RngExt;
 
 use crate::disk::paths::{descend, fold, is_within, parent};
 use crate::disk::{Disk, File, FileId, Mount, Node};

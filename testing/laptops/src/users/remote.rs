@@ -1,6 +1,6 @@
 //! Somebody who changes the store directly: on the page, by S3 or in a mount.
 
-use rand::Rng;
+use rand::RngExt;
 
 use crate::content::Content;
 use crate::world::World;

@@ -8,7 +8,7 @@ use anyhow::Context;
 use bytes::Bytes;
 use gossamer_client::{Client, Kind, PutOptions};
 use gossamer_history::{Value, content};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 
 use crate::cluster::{Cluster, WAIT_TIMEOUT};

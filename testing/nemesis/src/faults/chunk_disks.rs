@@ -7,7 +7,7 @@ use anyhow::{Context, ensure};
 use gossamer_history::progress;
 use gossamer_proto::disk::is_out;
 use gossamer_proto::v1::DiskUse;
-use rand::Rng;
+use rand::RngExt;
 use tokio::time::Instant;
 
 use super::{Injector, Kind, Undo};

@@ -3,7 +3,7 @@
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::Context;
-use rand::Rng;
+use rand::RngExt;
 
 use super::{Injector, Undo};
 use crate::cluster::Observation;

@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use gossamer_client::Client;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom;
 use tokio::time::Instant;

@@ -48,7 +48,7 @@ impl Injector<'_> {
         if self.cluster.layout() != Layout::Apart || queues.iter().any(|host| self.down.contains(host)) {
             return Ok(None);
         }
-        let queue = queues[rand::Rng::random_range(&mut self.random, 0..queues.len())];
+        let queue = queues[rand::RngExt::random_range(&mut self.random, 0..queues.len())];
         let process = self.cluster.queue(queue)?;
         self.down.insert(queue);
         if kind == Kind::KillQueue {

@@ -15,7 +15,7 @@ use std::time::Duration;
 use anyhow::{bail, ensure};
 use nfq::{Message, Queue, Verdict};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use tokio::time::Instant;
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 use gossamer_client::Client;
 use gossamer_history::{Call, Condition, Return, content};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tokio::task::JoinHandle;
 
 use crate::cluster::Cluster;

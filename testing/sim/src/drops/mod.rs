@@ -12,7 +12,7 @@ mod machine;
 use anyhow::{Context, Result};
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use self::cluster::{Cluster, MACHINES};
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::Result;
 use gossamer_cluster_node::storage::disks::{DiskError, Editor, read_list};
 use gossamer_world::{Files, World};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 
 use super::{Fault, PlannedFault};

@@ -8,7 +8,7 @@ use gossamer_world::Files;
 use gossamer_world::files::Mode;
 use gossamer_world::memory::Memory;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::{Damage, Harm, Part, chunk_disks};
 

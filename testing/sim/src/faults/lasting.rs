@@ -13,7 +13,7 @@ use gossamer_proto::outage;
 use gossamer_proto::v1::NodeReport;
 use gossamer_world::blocking::Gate;
 use gossamer_world::memory::Memory;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use tokio::time::sleep;
 

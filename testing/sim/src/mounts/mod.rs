@@ -22,7 +22,7 @@ use gossamer_cluster_node::storage::catalogue::Applied;
 use gossamer_history::perform::Record;
 use gossamer_proto::limits::INLINE_BYTES;
 use gossamer_proto::v1::{self, command, mount_change};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use tokio::time::sleep;
 

@@ -12,7 +12,7 @@ use gossamer_broker::codec::properties::{Key, Properties};
 use gossamer_broker::codec::{decode, encode};
 use gossamer_proto::limits::TOPIC_PACKET_BYTES;
 use gossamer_world::{Stream, World};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{sleep, timeout};

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Result, anyhow};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use rand::seq::IteratorRandom;
 use turmoil::Sim;
@@ -57,7 +57,7 @@ pub(super) fn drive(
             // Even the first round leaves time to save the subscriptions.
             let first = first + if rounds == 0 { MAX_UNSAVED_TIME } else { Duration::ZERO };
             let last = first + SPREADS[random.random_range(0..SPREADS.len())];
-            let subset = machines.iter().choose_multiple(random, count);
+            let subset = machines.iter().sample(random, count);
             ending.extend(subset.into_iter().map(|machine| (machine, random.random_range(first..=last))));
             (rounds, restarts) = (rounds + 1, restarts + count);
         }

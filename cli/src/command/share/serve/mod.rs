@@ -25,7 +25,6 @@ mod people;
 pub(super) mod smbd;
 mod windows;
 
-use std::convert::Infallible;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -127,7 +126,7 @@ impl Service {
         loop {
             let session = tokio::select! {
                 () = shutdown.cancelled() => return,
-                never = self.stand_by(lasting) => match never {},
+                never = self.stand_by(lasting) => never,
                 session = self.reports.take_over() => session,
             };
             tell!("SMB: this machine serves the cluster's shares");
@@ -147,7 +146,7 @@ impl Service {
     }
 
     /// Tells the leader whether this machine could serve.
-    async fn stand_by(&self, lasting: Option<&str>) -> Infallible {
+    async fn stand_by(&self, lasting: Option<&str>) -> ! {
         let (mut installation, mut told) = (Err(Obstacle::NoSamba), Ok(()));
         loop {
             self.follow_token();

@@ -6,7 +6,7 @@ use gossamer_drip::entry::{Entry, If, Key, Value, Version};
 use gossamer_drip::id::{NodeId, Run};
 use gossamer_drip::member::{Action, Event, Member, Message, Now, Outcome, Status, Write};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 /// Time between two heartbeats, and the timeout of a call.
 const SECOND_MS: u64 = 1000;

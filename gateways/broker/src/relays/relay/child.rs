@@ -1,6 +1,5 @@
 //! The link to a relay below this one.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -54,7 +53,7 @@ impl Child {
         }
     }
 
-    async fn pass_up(&mut self) -> Result<Infallible, LinkError> {
+    async fn pass_up(&mut self) -> Result<!, LinkError> {
         let Child { ticket, uplink, sender, receiver } = self;
         loop {
             let (channel, frame) = receiver.up().await?;

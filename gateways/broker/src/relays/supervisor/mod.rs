@@ -7,7 +7,6 @@
 mod tree;
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
@@ -116,7 +115,7 @@ struct Connection<'a> {
 }
 
 impl Connection<'_> {
-    async fn serve(&mut self, receiver: &mut Receiver) -> Result<Infallible, LinkError> {
+    async fn serve(&mut self, receiver: &mut Receiver) -> Result<!, LinkError> {
         let supervisor = &self.context.supervisor;
         loop {
             let (channel, frame) = receiver.up().await?;

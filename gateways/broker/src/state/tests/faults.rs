@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::restarts::{connect_device, retained};
 use super::{Client, Mesh};

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use gossamer_records::{level, object};
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::*;
 use crate::catalogue::past::{Differences, PastError};

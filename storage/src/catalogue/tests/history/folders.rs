@@ -9,7 +9,7 @@ use gossamer_records::name::{self, internal};
 use gossamer_records::v1::{FolderTiming, MountRefusal, RevisionKind, mount_change::Kind as MountKind};
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::*;
 use crate::kv::backend::{BackendError, Batch};

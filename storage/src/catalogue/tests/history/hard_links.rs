@@ -8,7 +8,7 @@ use gossamer_records::v1::{MountRefusal, RevisionKind, mount_change::Kind as Mou
 use prost::Message;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::folders::Counting;
 use super::mounts::{mount, patch_of, reason};

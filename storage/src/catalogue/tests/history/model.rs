@@ -8,7 +8,7 @@ use gossamer_records::setting::{OPEN_TOPICS, TextSetting};
 use gossamer_records::v1::Versioning;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::*;
 use crate::catalogue::past::PastError;
@@ -204,7 +204,7 @@ fn past_states_stay_true() {
         for step in 1..=120 {
             store.now_ms += random.random_range(0..2000);
             let count = random.random_range(1..=NAMES.len());
-            let names: Vec<_> = NAMES.choose_multiple(&mut random, count).copied().collect();
+            let names: Vec<_> = NAMES.sample(&mut random, count).copied().collect();
             let commands =
                 names.into_iter().filter_map(|name| model.draw(&store, name, &mut random, seed % 2 == 1));
             let commands = commands.map(own).collect();

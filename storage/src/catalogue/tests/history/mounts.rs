@@ -7,7 +7,7 @@ use gossamer_records::patch;
 use gossamer_records::v1::{MountRefusal, RevisionKind, mount_change::Kind as Mount};
 use prost::Message;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::*;
 use crate::kv::backend::BackendError;

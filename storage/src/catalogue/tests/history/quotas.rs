@@ -8,7 +8,7 @@ use gossamer_records::v1::{Usage, Versioning, mount_change::Kind as Mount};
 use prost::Message;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::hard_links::{copy, link, move_folder, rewrite, start};
 use super::mounts::mount;

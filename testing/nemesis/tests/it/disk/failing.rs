@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use gossamer_nemesis::cluster::may_carry_on;
 use gossamer_nemesis::disk::{Access, Loss};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::cluster::{Cluster, Machine, wait};
 use super::load::Workload;

@@ -9,7 +9,7 @@ use blake3::Hash;
 use bytes::Bytes;
 use gossamer_client::{Client, Info, Kind, PutOptions};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tokio::runtime::Runtime;
 use tokio::sync::watch;
 use tokio::task::JoinSet;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use gossamer_nemesis::disk::Loss;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::cluster::{Cluster, Machine};
 use super::load::Workload;

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use gossamer_testbed::written_length;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::cluster::{Cluster, Machine, wait};
 use super::load::Workload;

@@ -6,7 +6,7 @@ use gossamer_nemesis::cluster::{Layout, WAIT_TIMEOUT};
 use gossamer_testbed::{Need, lacks};
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tokio::time::Instant;
 
 use super::Scenario;
@@ -30,7 +30,7 @@ fn a_hundred_times() {
         let (nodes, queues) = (scenario.first_nodes(), scenario.queues());
         let all = [&nodes[..], &queues].concat();
         let count = if random.random_bool(0.2) { all.len() } else { random.random_range(1..=2) };
-        let killed: Vec<_> = all.choose_multiple(&mut random, count).copied().collect();
+        let killed: Vec<_> = all.sample(&mut random, count).copied().collect();
         for host in &killed {
             let process = if nodes.contains(host) { scenario.node(*host) } else { scenario.queue(*host) };
             process.unwrap().kill().unwrap();

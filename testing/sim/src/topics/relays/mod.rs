@@ -19,7 +19,7 @@ use std::time::{Duration, SystemTime};
 use anyhow::{Result, anyhow, ensure};
 use rand::rngs::SmallRng;
 use rand::seq::IteratorRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use turmoil::{Builder, Sim};
 
 use self::relay::Relay;
@@ -156,14 +156,14 @@ impl Run<'_, '_> {
                 .borrow_mut()
                 .push(now - MAX_UNSAVED_TIME..now + FAULT_DURATION.end + RECOVERY_TIME);
         }
-        for machine in self.machines.iter().choose_multiple(&mut self.random, machines) {
+        for machine in self.machines.iter().sample(&mut self.random, machines) {
             machine.cut_power(
                 &mut self.sim,
                 now + self.random.random_range(FAULT_DURATION),
                 self.random.random(),
             );
         }
-        let killed = (0..self.relays.len()).choose_multiple(&mut self.random, relays);
+        let killed = (0..self.relays.len()).sample(&mut self.random, relays);
         for number in &killed {
             self.relays[*number].kill(&mut self.sim, self.random.random_range(FAULT_DURATION));
         }
