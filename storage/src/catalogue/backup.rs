@@ -5,7 +5,7 @@
 //! - A restored catalogue offers no moment before the backup, except snapshots, and executes no operation that was sent before it.
 
 use bytes::Bytes;
-use gossamer_records::v1;
+use gossamer_records::{level, v1};
 use prost::Message;
 
 use super::digest::Digest;
@@ -106,8 +106,13 @@ fn restored((key, value): Row, saved: v1::Moment) -> Result<Row, BackendError> {
     let value = match key[..] {
         _ if key == globals::KEY => {
             let all = globals::decode(Some(value))?;
-            let timeline =
-                Timeline { horizon: index, last: index, has_untimed_changes: true, ..Timeline::default() };
+            let timeline = Timeline {
+                horizon: index,
+                last: index,
+                has_untimed_changes: true,
+                restored: if all.level() >= level::ROLLBACK { index } else { 0 },
+                ..Timeline::default()
+            };
             globals::Globals {
                 floor: index,
                 opened_at: index,

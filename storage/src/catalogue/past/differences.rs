@@ -153,9 +153,9 @@ impl<'a> Differences<'a> {
         let bucket = bucket::get(&self.past.txn, bucket_of(name))?;
         Ok(match earlier.filter(|earlier| !earlier.is_purged && earlier.ending.index > bucket.horizon) {
             Some(earlier) => earlier.precedes_gap || earlier.ending.kind() == EndingKind::Replaced,
-            // The mark may have expired.
+            // The mark may have expired. A restore moves the horizon too, but no burst outlasts it.
             None => {
-                bucket.horizon > 0
+                bucket.horizon > self.past.head.timeline().restored
                     && self.next_ms.is_none_or(|next_ms| next_ms <= bucket.horizon_ms + UNMARKED_GAP_MS)
             }
         })

@@ -41,6 +41,9 @@ pub(in super::super) struct Timeline {
     /// No later entry has purged a record, or dropped a lost one. From level 4 on.
     #[prost(uint64, tag = "10")]
     pub last_purge: u64,
+    /// The last entry of the backup that the cluster was restored from. From level 4 on.
+    #[prost(uint64, tag = "11")]
+    pub restored: u64,
 }
 
 #[derive(Clone, PartialEq, Message)]

@@ -25,6 +25,7 @@ pub(crate) fn list_journeys() -> Vec<Steps> {
         undo_removal_by_rollback(),
         move_successor_of_linked_file(),
         return_to_scheduled_snapshot(),
+        roll_back_after_restore(),
         keep_names_linked(),
         copy_beside_linked_file(),
         fill_inbox(),
@@ -81,6 +82,20 @@ fn return_to_scheduled_snapshot() -> Steps {
         Rc::new(Restore),
         Rc::new(UndoDeletions { via: Via::Command, folder: HOME, since: Some(Label(1)) }),
         Rc::new(RollBack { folder: HOME, to: Label(1), course: Course::Command, way_back: Label(3) }),
+    ]
+}
+
+/// A file that is made and saved again right after a restore is not taken for one whose records are forgotten.
+fn roll_back_after_restore() -> Steps {
+    vec![
+        put(Via::Command, "home/notes", 10),
+        put(Via::Command, "home/notes", 20),
+        Rc::new(BackUp { label: Label(1) }),
+        Rc::new(Restore),
+        Rc::new(Mark { label: Label(2), kind: MomentKind::Index }),
+        put(Via::Command, "home/docs/b", 10),
+        put(Via::Command, "home/docs/b", 20),
+        Rc::new(RollBack { folder: HOME, to: Label(2), course: Course::Page, way_back: Label(3) }),
     ]
 }
 

@@ -108,6 +108,23 @@ fn exact_or_refused() {
     assert!(verdicts.len() == 4 && verdicts["exact"] > 2000, "{verdicts:?}");
 }
 
+/// What a restore forgets lies before it. After it, only a real burst leaves a gap.
+#[test]
+fn right_after_restore() {
+    let mut store = found_store();
+    store.put("try/a", "1");
+    store.put("try/a", "2");
+    super::moves::restore_backup(&mut store);
+    let moment = at_index(store.put("try/b", "1"));
+    let versions: Vec<u64> = (0..20).map(|number| store.put("try/new", &number.to_string())).collect();
+    let added = list_differences(&store, "try/", moment).unwrap();
+    assert_eq!(
+        added.iter().map(|it| it.file.as_ref().unwrap().name.as_str()).collect::<Vec<_>>(),
+        ["try/new"]
+    );
+    std::assert_matches!(list_differences(&store, "try/", at_index(versions[15])), Err(PastError::Gap(_)));
+}
+
 /// A purge stops rollbacks of its own folder only, for as long as the audit shows which folder that was.
 #[test]
 fn purges_elsewhere() {
