@@ -8,13 +8,13 @@ use std::alloc::{GlobalAlloc, Layout};
 use gossamer_proto::limits::CATALOGUE_SEGMENT_BYTES;
 use tikv_jemallocator::Jemalloc;
 
-/// Options for jemalloc, which looks for them under this name. There are two arenas and small caches for the dozens of
+/// Options for jemalloc, which looks for them under this name. There are two arenas for the dozens of
 /// threads, and while a node is busy, free memory goes back to the system within half a second. This keeps a node below
 /// 256 MiB. With the default `oversize_threshold`, free neighbours of 8 MiB would go back at once: every window of an upload would
-/// get new pages. The caches hold whole TLS records, for each of which rustls allocates.
+/// get new pages. The caches hold whole TLS records, for each of which rustls allocates. jemalloc never zeroes a table by writing to it.
 #[unsafe(export_name = "_rjem_malloc_conf")]
 static OPTIONS: &[u8] =
-    b"narenas:2,dirty_decay_ms:500,muzzy_decay_ms:0,oversize_threshold:0,tcache_max:32768,lg_tcache_nslots_mul:-1,thp:never\0";
+    b"narenas:2,dirty_decay_ms:500,muzzy_decay_ms:0,oversize_threshold:0,tcache_max:32768,calloc_madvise_threshold:0,thp:never\0";
 
 /// sled's histograms and page tables have at least this size. They stay almost empty, and take no memory unless they are written to.
 const MIN_TABLE_BYTES: usize = 512 << 10;
