@@ -228,8 +228,8 @@ impl PeerCall {
 
 /// Adds the headers that identify a message.
 fn name(headers: &mut HeaderMap, flood: FloodId, hops: Option<u32>, transaction: Option<Transaction>) {
-    let id =
-        HeaderValue::from_str(&flood.node.to_string()).expect("hexadecimal digits are allowed in headers");
+    let id = HeaderValue::from_bytes(flood.node.to_string().as_bytes())
+        .expect("hexadecimal digits are allowed in headers");
     headers.insert(NODE_HEADER, id);
     headers.insert(COUNTER_HEADER, flood.counter.into());
     headers.insert(RESET_HEADER, HeaderValue::from_static("false"));

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use object_store::aws::{AwsAuthorizer, AwsCredential};
 use object_store::client::HttpRequest;
 use reqwest::Response;
+use reqwest::header::HeaderValue;
 
 use crate::error::invalid;
 use crate::pace::{Backoff, FullSpeed};
@@ -148,7 +149,7 @@ impl Store {
         *signed.method_mut() = request.method.clone();
         *signed.uri_mut() = url.parse().map_err(invalid)?;
         for (name, value) in &request.headers {
-            signed.headers_mut().insert(*name, value.parse().map_err(invalid)?);
+            signed.headers_mut().insert(*name, HeaderValue::from_bytes(value.as_bytes()).map_err(invalid)?);
         }
         if let Some(credential) = &self.credential {
             let sha256 = request.sha256.as_ref().map(AsRef::as_ref);

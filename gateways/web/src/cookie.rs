@@ -130,7 +130,7 @@ fn with_cookie(
     let secure = if call.peer.is_encrypted { "; Secure" } else { "" };
     let (name, path) = (name(token, call), &call.base_path);
     let cookie = format!("{name}={value}; Path={path}; Max-Age={kept_s}; HttpOnly; SameSite=Strict{secure}");
-    if let Ok(mut cookie) = HeaderValue::from_str(&cookie) {
+    if let Ok(mut cookie) = HeaderValue::from_bytes(cookie.as_bytes()) {
         cookie.set_sensitive(true);
         response.headers_mut().insert(SET_COOKIE, cookie);
     }

@@ -52,7 +52,7 @@ impl Arrival {
         let public = public.filter(|url| is_forwarded || has_host(url, headers));
         if let Some(url) = public
             && text(headers, &ORIGIN) == Some(&url.origin())
-            && let Ok(host) = HeaderValue::from_str(&url.authority())
+            && let Ok(host) = HeaderValue::from_bytes(url.authority().as_bytes())
         {
             headers.insert(HOST, host);
         }
@@ -104,8 +104,11 @@ mod tests {
         ] {
             let given = [("host", host), (FORWARDED_FOR, hops), (FORWARDED_PROTO, scheme)];
             let given = given.into_iter().filter(|(_, value)| !value.is_empty());
-            let mut headers =
-                given.map(|(name, value)| (name.parse().unwrap(), value.parse().unwrap())).collect();
+            let mut headers = given
+                .map(|(name, value)| {
+                    (name.parse().unwrap(), HeaderValue::from_bytes(value.as_bytes()).unwrap())
+                })
+                .collect();
             let peer = Peer { addr: SocketAddr::new(from.parse().unwrap(), 5), is_encrypted: false };
             let Arrival { peer, base_path, .. } = Arrival::of(&proxies, Some(&public), &mut headers, peer);
             assert_eq!(

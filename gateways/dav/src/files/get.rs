@@ -100,7 +100,7 @@ fn describe(file: &Resource) -> Response<Body> {
 
 /// `value` must be our own text.
 pub(super) fn set_header(response: &mut Response<Body>, name: HeaderName, value: &str) {
-    if let Ok(value) = HeaderValue::from_str(value) {
+    if let Ok(value) = HeaderValue::from_bytes(value.as_bytes()) {
         response.headers_mut().insert(name, value);
     }
 }

@@ -127,7 +127,7 @@ pub(crate) async fn allow(
         ("access-control-expose-headers", exposed.as_str()),
         ("access-control-max-age", seconds.as_str()),
     ] {
-        if let (false, Ok(value)) = (value.is_empty(), HeaderValue::from_str(value)) {
+        if let (false, Ok(value)) = (value.is_empty(), HeaderValue::from_bytes(value.as_bytes())) {
             answer.insert(HeaderName::from_static(name), value);
         }
     }

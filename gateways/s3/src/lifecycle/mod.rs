@@ -50,7 +50,7 @@ pub(crate) fn announce(rules: &[Rule], object: &Listed, tags: &[Property], heade
     let Some((end_ms, id)) = ends.min().filter(|(end_ms, _)| *end_ms < YEAR_10000_MS) else { return };
     let date = http_date(end_ms);
     let text = format!("expiry-date=\"{date}\", rule-id=\"{}\"", encode(id));
-    if let Ok(text) = HeaderValue::from_str(&text) {
+    if let Ok(text) = HeaderValue::from_bytes(text.as_bytes()) {
         headers.insert("x-amz-expiration", text);
     }
 }

@@ -263,7 +263,11 @@ pub(crate) fn show_part_checksum(given: &v1::Object, number: &str, headers: &mut
     let Some((algorithm, part)) = at.and_then(|at| part_checksum(given, at)) else { return };
     let kind = checksum(given).map_or("", |(_, whole)| checksum_type(whole));
     for (name, value) in [(algorithm.header(), part), ("x-amz-checksum-type", kind)] {
-        headers.extend(HeaderValue::from_str(value).ok().map(|value| (HeaderName::from_static(name), value)));
+        headers.extend(
+            HeaderValue::from_bytes(value.as_bytes())
+                .ok()
+                .map(|value| (HeaderName::from_static(name), value)),
+        );
     }
 }
 

@@ -118,7 +118,9 @@ async fn send(
     *response.body_mut() = StreamBody::new(frames).boxed_unsync();
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/zip"));
-    if let Ok(saved) = HeaderValue::from_str(&attachment(&format!("{title}.zip"), &call.parts.headers)) {
+    if let Ok(saved) =
+        HeaderValue::from_bytes(attachment(&format!("{title}.zip"), &call.parts.headers).as_bytes())
+    {
         headers.insert(CONTENT_DISPOSITION, saved);
     }
     Ok(response)

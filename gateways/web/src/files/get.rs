@@ -97,7 +97,7 @@ pub(crate) async fn get(
         text(request_headers, &RANGE).filter(|_| is_same).map_or(Ok(None), |range| wanted(range, size));
     let Ok(range) = range else {
         let mut response = status(StatusCode::RANGE_NOT_SATISFIABLE);
-        if let Ok(range) = HeaderValue::from_str(&format!("bytes */{size}")) {
+        if let Ok(range) = HeaderValue::from_bytes(format!("bytes */{size}").as_bytes()) {
             response.headers_mut().insert(CONTENT_RANGE, range);
         }
         return Ok(response);
@@ -106,7 +106,7 @@ pub(crate) async fn get(
     describe(call, &object, &etag, is_saved, response.headers_mut());
     if let Some(range) = &range {
         let text = format!("bytes {}-{}/{size}", range.start, range.end - 1);
-        if let Ok(text) = HeaderValue::from_str(&text) {
+        if let Ok(text) = HeaderValue::from_bytes(text.as_bytes()) {
             response.headers_mut().insert(CONTENT_RANGE, text);
         }
     }
@@ -140,7 +140,7 @@ fn describe(call: &Call, object: &Object, etag: &str, is_saved: bool, headers: &
     let saved =
         (!is_shown).then(|| (CONTENT_DISPOSITION, attachment(&object.info.name, &call.parts.headers)));
     for (name, value) in pairs.into_iter().chain(modified).chain(saved) {
-        if let Ok(value) = HeaderValue::from_str(&value) {
+        if let Ok(value) = HeaderValue::from_bytes(value.as_bytes()) {
             headers.insert(name, value);
         }
     }

@@ -51,7 +51,7 @@ pub(crate) async fn answer(
         typed(media_type, memory.into_iter().fold(thumbnail.content, |content, taken| taken.hold(content)))
     };
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("private, no-cache"));
-    response.headers_mut().extend(HeaderValue::from_str(&etag).ok().map(|etag| (ETAG, etag)));
+    response.headers_mut().extend(HeaderValue::from_bytes(etag.as_bytes()).ok().map(|etag| (ETAG, etag)));
     Ok(response)
 }
 

@@ -68,7 +68,9 @@ impl Guest {
 
 pub(super) fn redirect(to: &str) -> Result<Response<Body>, Refusal> {
     let mut response = status(StatusCode::FOUND);
-    response.headers_mut().insert(LOCATION, HeaderValue::from_str(to).map_err(|_| incomplete())?);
+    response
+        .headers_mut()
+        .insert(LOCATION, HeaderValue::from_bytes(to.as_bytes()).map_err(|_| incomplete())?);
     Ok(response)
 }
 

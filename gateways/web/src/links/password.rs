@@ -84,7 +84,7 @@ impl<'a> Gate<'a> {
         // Not `Strict`, because guests come from the pages of their mail.
         let cookie =
             format!("{name}={sealed}; Path={path}; Max-Age={kept_s}; HttpOnly; SameSite=Lax{secure}");
-        let mut cookie = HeaderValue::from_str(&cookie).map_err(|_| incomplete())?;
+        let mut cookie = HeaderValue::from_bytes(cookie.as_bytes()).map_err(|_| incomplete())?;
         cookie.set_sensitive(true);
         let last = self.call.parts.uri.path().rsplit('/').next().unwrap_or_default();
         let mut response = redirect(&format!("./{last}"))?;

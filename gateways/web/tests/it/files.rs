@@ -100,4 +100,10 @@ async fn ranges_and_types() {
         let answer = owner.get(&format!("/files/films/{name}")).await;
         assert!(answer.header("content-disposition").starts_with("attachment"), "{name}");
     }
+    assert_eq!(owner.send("PUT", "/files/films/%C3%BC.pdf", "paper").await.status, 200);
+    let saved = owner.send_with("GET", "/files/films/%C3%BC.pdf", &[("user-agent", "curl/8.0")], "").await;
+    assert_eq!(
+        saved.header("content-disposition"),
+        "attachment; filename=\"ü.pdf\"; filename*=UTF-8''%C3%BC%2Epdf"
+    );
 }
