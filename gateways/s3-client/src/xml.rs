@@ -7,7 +7,7 @@ use crate::Error;
 
 /// A page of a listing has some 20,000 nodes.
 const MAX_NODES: u32 = 500_000;
-/// The parser is recursive, so deeper documents could overflow the stack.
+/// No answer of S3 is nested more deeply.
 const MAX_DEPTH: usize = 32;
 
 /// Parses a document whose outermost element is `root`, and hands that to `read`.
