@@ -76,8 +76,7 @@ fn options(config: &Config) -> fuser::Config {
     options.acl = if config.allows_others { SessionACL::All } else { SessionACL::Owner };
     options.mount_options = vec![
         MountOption::FSName(if config.folder.is_empty() { "/" } else { &config.folder }.to_owned()),
-        // fuser passes its own option for this only to fusermount, which root does not use.
-        MountOption::CUSTOM("subtype=gossamer".to_owned()),
+        MountOption::Subtype("gossamer".to_owned()),
         MountOption::DefaultPermissions,
         MountOption::NoSuid,
         MountOption::NoDev,

@@ -62,7 +62,7 @@ impl Drop for Disk {
 fn start_session(adapter: &Arc<Adapter>, at: &Path) -> io::Result<BackgroundSession> {
     let mut config = Config::default();
     let name = format!("{MOUNT_NAME_PREFIX}{}", std::process::id());
-    config.mount_options = vec![MountOption::FSName(name), MountOption::Subtype("gossamer".to_owned())];
+    config.mount_options = vec![MountOption::FSName(name)];
     config.acl = SessionACL::All;
     config.n_threads = Some(THREADS);
     config.clone_fd = true;
