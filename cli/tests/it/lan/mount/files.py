@@ -2,6 +2,7 @@
 
 import errno
 import json
+import mmap
 import os
 import random
 import shutil
@@ -106,6 +107,17 @@ def a_large_file() -> None:
     assert "large" not in os.listdir(B)
 
 
+def a_direct_append_stays_in_order() -> None:
+    """The kernel splits it into many requests. `O_DIRECT` needs a buffer that begins at a page."""
+    content = random.Random(2).randbytes(32 << 20)
+    with mmap.mmap(-1, len(content)) as buffer:
+        buffer.write(content)
+        file = os.open(A / "direct", os.O_CREAT | os.O_WRONLY | os.O_APPEND | os.O_DIRECT)
+        assert os.write(file, buffer) == len(content)
+        os.close(file)
+    assert (B / "direct").read_bytes() == content
+
+
 def a_lost_write_is_reported() -> None:
     file = os.open(A / "lost", os.O_CREAT | os.O_WRONLY)
     os.write(file, b"x")
@@ -147,6 +159,7 @@ races()
 attributes_move_with_a_folder()
 a_working_directory_outlives_its_files()
 a_large_file()
+a_direct_append_stays_in_order()
 a_lost_write_is_reported()
 snapshots()
 refusals()
