@@ -4,10 +4,10 @@
 //! already, and a request whose address and headers have been checked.
 //!
 //! # Layout
-//! - `tree`: its file system; `lock_system`: its locks; `absent`: the properties that it does not mention
+//! - `tree`: its file system; `lock_system`: its locks; `supplement`: dead and absent properties
 
-mod absent;
 mod lock_system;
+mod supplement;
 mod tree;
 
 use std::io;
@@ -25,6 +25,7 @@ use hyper::{Request, Response, StatusCode};
 use xmltree::Element;
 
 use self::lock_system::LockSystem;
+use self::supplement::Supplement;
 use self::tree::Tree;
 use crate::locks::Table;
 use crate::properties::members::Members;
@@ -65,11 +66,12 @@ pub(crate) async fn describe(
     let is_listing = members.is_some();
     let mut request = make_request(call, &resource, body)?;
     request.headers_mut().insert("depth", HeaderValue::from_static(if is_listing { "1" } else { "0" }));
-    let tree = Tree::new(wanted, resource, members, space);
+    let tree = Tree::new(resource, members, space);
     let response = handle(call, request, &tree, &LockSystem::new(call, locks)).await?;
     let described = tree.clone();
+    let supplement = Supplement { wanted, asked };
     let response =
-        response.map(|body| body.map_ok(move |piece| absent::add(piece, &asked, &described.current())));
+        response.map(|body| body.map_ok(move |piece| supplement.add_to(piece, &described.current())));
     if !is_listing {
         return collect(response).await;
     }
@@ -104,7 +106,7 @@ pub(crate) async fn lock(
     if let Some(timeout) = call.parts.headers.get("timeout") {
         request.headers_mut().insert("timeout", timeout.clone());
     }
-    let tree = Tree::new(Wanted::Named, resource.clone(), None, None);
+    let tree = Tree::new(resource.clone(), None, None);
     let locks = LockSystem::new(call, Arc::new(table));
     let response = collect(handle(call, request, &tree, &locks).await?).await?;
     let (table, token) = locks.finish();

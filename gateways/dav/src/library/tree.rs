@@ -7,19 +7,14 @@ use std::time::{Duration, SystemTime};
 
 use dav_server::davpath::DavPath;
 use dav_server::fs::{
-    DavDirEntry, DavFile, DavFileSystem, DavMetaData, DavProp, FsError, FsFuture, FsResult, FsStream,
-    OpenOptions, ReadDirMeta,
+    DavDirEntry, DavFile, DavFileSystem, DavMetaData, FsError, FsFuture, FsResult, FsStream, OpenOptions,
+    ReadDirMeta,
 };
 use futures_util::stream;
-use gossamer_client::BoxFuture;
 use gossamer_client::folders::last_part;
 use gossamer_client::mount::Space;
-use xmltree::Element;
 
-use super::Wanted;
-use crate::properties::dead::Dead;
 use crate::properties::members::Members;
-use crate::request::xml;
 use crate::store::Resource;
 
 /// The last second of the year 9999. The library can write no later time, nor one before 1970.
@@ -30,7 +25,6 @@ const LATEST_S: i64 = 253_402_300_799;
 pub(super) struct Tree(Arc<State>);
 
 struct State {
-    wanted: Wanted,
     resource: Resource,
     members: Mutex<Option<Members>>,
     space: Option<Space>,
@@ -48,15 +42,9 @@ struct Entry {
 }
 
 impl Tree {
-    pub(super) fn new(
-        wanted: Wanted,
-        resource: Resource,
-        members: Option<Members>,
-        space: Option<Space>,
-    ) -> Tree {
+    pub(super) fn new(resource: Resource, members: Option<Members>, space: Option<Space>) -> Tree {
         let current = Mutex::new(resource.clone());
         Tree(Arc::new(State {
-            wanted,
             resource,
             members: Mutex::new(members),
             space,
@@ -96,10 +84,6 @@ impl Tree {
             }
         }
     }
-
-    fn list_properties(&self) -> Vec<Element> {
-        Dead::decode(&self.current().properties).into_elements()
-    }
 }
 
 pub(super) fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -129,33 +113,6 @@ impl DavFileSystem for Tree {
                 Some((Ok(entry), (tree, members)))
             }));
         Box::pin(ready(Ok(entries)))
-    }
-
-    fn have_props<'a>(&'a self, _: &'a DavPath) -> BoxFuture<'a, bool> {
-        Box::pin(ready(!self.current().properties.is_empty()))
-    }
-
-    /// The library adds these to every answer.
-    fn get_props<'a>(&'a self, _: &'a DavPath, _: bool) -> FsFuture<'a, Vec<DavProp>> {
-        let wanted = self.0.wanted;
-        let convert = |mut element: Element| {
-            if wanted == Wanted::Names {
-                element.children.clear();
-            }
-            let xml = xml::write(&element).ok().map(String::into_bytes);
-            DavProp { name: element.name, prefix: element.prefix, namespace: element.namespace, xml }
-        };
-        let all = if wanted == Wanted::Named { Vec::new() } else { self.list_properties() };
-        Box::pin(ready(Ok(all.into_iter().map(convert).collect())))
-    }
-
-    fn get_prop<'a>(&'a self, _: &'a DavPath, wanted: DavProp) -> FsFuture<'a, Vec<u8>> {
-        let found = self
-            .list_properties()
-            .into_iter()
-            .find(|it| it.name == wanted.name && it.namespace == wanted.namespace);
-        let xml = found.and_then(|element| xml::write(&element).ok());
-        Box::pin(ready(xml.map(String::into_bytes).ok_or(FsError::NotFound)))
     }
 
     fn get_quota(&self) -> FsFuture<'_, (u64, Option<u64>)> {

@@ -42,6 +42,6 @@ impl Dead {
     }
 
     pub(super) fn remove(&mut self, property: &Element) {
-        self.0.retain(|known| (&known.name, &known.namespace) != (&property.name, &property.namespace));
+        self.0.retain(|known| !xml::is_namesake(known, property));
     }
 }

@@ -1,7 +1,11 @@
-//! Reads bodies in XML.
+//! Reads bodies in XML, and writes their elements again.
 //!
 //! # Invariants
+//! - An element keeps its prefixes, attributes, language and text, as WebDAV demands of properties. `xmltree` would change them, so it
+//!   neither reads nor writes here. Comments and processing instructions are dropped.
 //! - A tree is built only of a document within the limits, because that recurses, and copies all namespaces into each element.
+
+use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use gossamer_proto::limits::PAGE_STALL;
@@ -9,9 +13,12 @@ use gossamer_proto::sent::Sent;
 use http_body_util::{BodyExt, LengthLimitError, Limited};
 use hyper::StatusCode;
 use tokio::time::timeout;
-use xml::escape::escape_str_attribute;
+use xml::attribute::OwnedAttribute;
+use xml::escape::{escape_str_attribute, escape_str_pcdata};
+use xml::name::{Name, OwnedName};
+use xml::namespace::{NS_XML_PREFIX, NS_XMLNS_PREFIX};
 use xml::reader::{EventReader, XmlEvent};
-use xmltree::{Element, EmitterConfig};
+use xmltree::{Element, Namespace, XMLNode};
 
 use crate::refusal::Refusal;
 
@@ -22,8 +29,10 @@ pub(crate) const WINDOWS: &str = "urn:schemas-microsoft-com:";
 const MAX_BYTES: usize = 64 << 10;
 const MAX_DEPTH: usize = 32;
 const MAX_ELEMENTS: usize = 512;
-/// Of the prefixes and names of all namespaces that an element knows.
-const MAX_NAMESPACE_BYTES: usize = 2 << 10;
+/// Of the prefixes and names of all namespaces that an element knows, and its language.
+const MAX_INHERITED_BYTES: usize = 2 << 10;
+/// The attribute that holds for all elements within, too.
+const LANGUAGE: &str = "xml:lang";
 
 /// Receives a whole body that is not the content of a file.
 pub(crate) async fn receive(body: Sent) -> Result<Bytes, Refusal> {
@@ -39,26 +48,68 @@ pub(crate) async fn receive(body: Sent) -> Result<Bytes, Refusal> {
 
 pub(crate) fn parse(bytes: &[u8]) -> Result<Element, Refusal> {
     let malformed = || Refusal::invalid("the request is not well-formed XML");
-    let (mut depth, mut elements) = (0, 0);
+    let mut open: Vec<Element> = Vec::new();
+    let mut root = None;
+    let mut elements = 0;
     for event in EventReader::new(bytes) {
         match event.map_err(|_| malformed())? {
             XmlEvent::Doctype { .. } => return Err(Refusal::invalid("the XML must have no DOCTYPE")),
-            XmlEvent::StartElement { namespace, .. } => {
-                (depth, elements) = (depth + 1, elements + 1);
-                let namespace_bytes: usize =
-                    namespace.iter().map(|(prefix, name)| prefix.len() + name.len()).sum();
-                if depth > MAX_DEPTH || elements > MAX_ELEMENTS || namespace_bytes > MAX_NAMESPACE_BYTES {
-                    return Err(Refusal::invalid("the XML has too many levels, elements or namespaces"));
-                }
+            XmlEvent::StartElement { name, attributes, namespace } => {
                 if namespace.iter().any(|(prefix, name)| !prefix.is_empty() && name.is_empty()) {
                     return Err(malformed());
                 }
+                let element = make_element(name, attributes, namespace, open.last());
+                elements += 1;
+                if open.len() == MAX_DEPTH
+                    || elements > MAX_ELEMENTS
+                    || count_inherited_bytes(&element) > MAX_INHERITED_BYTES
+                {
+                    return Err(Refusal::invalid("the XML has too many levels, elements or namespaces"));
+                }
+                open.push(element);
             }
-            XmlEvent::EndElement { .. } => depth -= 1,
+            XmlEvent::Characters(text) | XmlEvent::Whitespace(text) | XmlEvent::CData(text) => {
+                if let Some(element) = open.last_mut() {
+                    element.children.push(XMLNode::Text(text));
+                }
+            }
+            XmlEvent::EndElement { .. } => {
+                let element = open.pop().ok_or_else(malformed)?;
+                match open.last_mut() {
+                    Some(parent) => parent.children.push(XMLNode::Element(element)),
+                    None => root = root.or(Some(element)),
+                }
+            }
             _ => {}
         }
     }
-    Element::parse(bytes).map_err(|_| malformed())
+    root.ok_or_else(malformed)
+}
+
+/// The names of its attributes include their prefixes.
+fn make_element(
+    name: OwnedName,
+    attributes: Vec<OwnedAttribute>,
+    namespaces: Namespace,
+    parent: Option<&Element>,
+) -> Element {
+    let language = parent.and_then(|parent| parent.attributes.get(LANGUAGE));
+    let inherited = language.map(|language| (LANGUAGE.to_owned(), language.clone()));
+    let own = attributes.into_iter().map(|it| (it.name.borrow().to_repr(), it.value));
+    Element {
+        prefix: name.prefix,
+        namespace: name.namespace,
+        namespaces: Some(namespaces),
+        name: name.local_name,
+        attributes: inherited.into_iter().chain(own).collect(),
+        children: Vec::new(),
+    }
+}
+
+fn count_inherited_bytes(element: &Element) -> usize {
+    let namespaces = element.namespaces.iter().flatten();
+    let namespace_bytes: usize = namespaces.map(|(prefix, name)| prefix.len() + name.len()).sum();
+    namespace_bytes + element.attributes.get(LANGUAGE).map_or(0, String::len)
 }
 
 /// Parses a document whose root has to be this element of WebDAV.
@@ -70,21 +121,70 @@ pub(crate) fn parse_as(name: &str, bytes: &[u8]) -> Result<Element, Refusal> {
 
 /// Writes an element with all namespaces that it knows. Refuses one that could not be read again, as with characters of XML 1.1.
 pub(crate) fn write(element: &Element) -> Result<String, Refusal> {
-    let mut bytes = Vec::new();
-    let config = EmitterConfig::new().write_document_declaration(false);
-    element.write_with_config(&mut bytes, config).map_err(Refusal::invalid)?;
-    parse(&bytes)?;
-    String::from_utf8(bytes).map_err(Refusal::invalid)
+    let mut text = String::new();
+    write_within(&Element::new(""), element, &mut text);
+    parse(text.as_bytes())?;
+    Ok(text)
+}
+
+/// Leaves out what the element inherits from `parent`.
+fn write_within(parent: &Element, element: &Element, text: &mut String) {
+    let name =
+        Name { local_name: &element.name, namespace: None, prefix: element.prefix.as_deref() }.to_repr();
+    let inherited = list_inheritable(parent);
+    let mut attributes = list_inheritable(element);
+    attributes.retain(|name, value| inherited.get(name) != Some(value));
+    let others = element.attributes.iter().filter(|(name, _)| *name != LANGUAGE);
+    attributes.extend(others.map(|(name, value)| (name.clone(), value.as_str())));
+    *text += &format!("<{name}");
+    for (name, value) in attributes {
+        *text += &format!(r#" {name}="{}""#, escape_attribute(value));
+    }
+    text.push('>');
+    for child in &element.children {
+        match child {
+            XMLNode::Element(child) => write_within(element, child, text),
+            // A parser turns a bare carriage return into a line feed.
+            XMLNode::Text(part) | XMLNode::CData(part) => {
+                *text += &escape_str_pcdata(part).replace('\r', "&#xD;")
+            }
+            XMLNode::Comment(_) | XMLNode::ProcessingInstruction(..) => {}
+        }
+    }
+    *text += &format!("</{name}>");
+}
+
+/// The language and all namespaces of an element, as the attributes that declare them.
+fn list_inheritable(element: &Element) -> BTreeMap<String, &str> {
+    let mut listed = BTreeMap::from([(NS_XMLNS_PREFIX.to_owned(), "")]);
+    for (prefix, namespace) in element.namespaces.iter().flatten() {
+        match prefix {
+            NS_XML_PREFIX | NS_XMLNS_PREFIX => None,
+            "" => listed.insert(NS_XMLNS_PREFIX.to_owned(), namespace),
+            _ => listed.insert(format!("{NS_XMLNS_PREFIX}:{prefix}"), namespace),
+        };
+    }
+    listed.extend(element.attributes.get(LANGUAGE).map(|language| (LANGUAGE.to_owned(), language.as_str())));
+    listed
+}
+
+/// A parser turns a bare tab into a blank.
+fn escape_attribute(value: &str) -> String {
+    escape_str_attribute(value).replace('\t', "&#x9;")
 }
 
 /// Writes an empty element of the same name. The parser has made sure that this is a name.
 pub(crate) fn write_name(element: &Element) -> String {
-    let namespace = escape_str_attribute(element.namespace.as_deref().unwrap_or_default());
+    let namespace = escape_attribute(element.namespace.as_deref().unwrap_or_default());
     format!(r#"<{} xmlns="{namespace}"/>"#, element.name)
 }
 
 pub(crate) fn is_dav(element: &Element, name: &str) -> bool {
     element.name == name && element.namespace.as_deref() == Some(DAV)
+}
+
+pub(crate) fn is_namesake(one: &Element, other: &Element) -> bool {
+    one.name == other.name && one.namespace == other.namespace
 }
 
 pub(crate) fn children(element: &Element) -> impl Iterator<Item = &Element> {
@@ -96,13 +196,31 @@ mod tests {
     use super::*;
 
     #[test]
+    fn elements_are_written_as_they_came() {
+        let rewrite = |text: &str| write(&parse(text.as_bytes()).unwrap()).unwrap();
+        for text in [
+            r#"<a lang="x" xml:lang="de"><b lang="x"></b><c xml:lang="">ä</c></a>"#,
+            r#"<z:a l:href="u" xmlns:l="urn:l" xmlns:z="urn:z"><z:b xmlns:z="urn:y"></z:b></z:a>"#,
+            r#"<a xmlns="urn:z"><b xmlns=""> </b> <c></c></a>"#,
+            "<a b=\"&#x9;&#xA;&#xD;&quot;\">\t&#xD;\n&lt;&amp;</a>",
+        ] {
+            assert_eq!(rewrite(text), text);
+        }
+        assert_eq!(rewrite("<a><!-- b -->c<![CDATA[<]]><d/></a>"), "<a>c&lt;<d></d></a>");
+        let outer = parse(br#"<a xmlns:z="urn:z" xml:lang="de"><z:b/></a>"#).unwrap();
+        let inner = write(children(&outer).next().unwrap()).unwrap();
+        assert_eq!(inner, r#"<z:b xml:lang="de" xmlns:z="urn:z"></z:b>"#);
+    }
+
+    #[test]
     fn limits() {
         let nested = |levels| "<a>".repeat(levels) + &"</a>".repeat(levels);
         assert!(parse(nested(MAX_DEPTH).as_bytes()).is_ok());
         for bad in [
             nested(9000),
             format!("<a>{}</a>", "<b/>".repeat(MAX_ELEMENTS)),
-            format!("<a xmlns='{}'/>", "x".repeat(MAX_NAMESPACE_BYTES)),
+            format!("<a xmlns='{}'/>", "x".repeat(MAX_INHERITED_BYTES)),
+            format!("<a xml:lang='{}'/>", "x".repeat(MAX_INHERITED_BYTES)),
             "<!DOCTYPE a [<!ENTITY b 'c'>]><a>&b;</a>".to_owned(),
             "<a xmlns:b=''><b:c/></a>".to_owned(),
             "<a>".to_owned(),

@@ -286,12 +286,14 @@ async fn metadata_and_folders() {
     let modified = async || cluster.client.stat("zotero/a").await.unwrap().modified();
     assert_eq!(modified().await, Modified { seconds: 1_000_000_000, nanos: 500_000_000 });
     let windows = r#"<Win32LastModifiedTime xmlns="urn:schemas-microsoft-com:">Thu, 01 Jan 1970 00:00:09 GMT</Win32LastModifiedTime>"#;
+    let title = r#"<title xml:lang="de" xmlns="urn:z" xmlns:D="DAV:"> <b xmlns=""> </b></title>"#;
     for (properties, seconds, status) in [
         ("<D:lastmodified>7</D:lastmodified>", 7, "200 OK"),
         (windows, 9, "200 OK"),
         ("<D:lastmodified>8</D:lastmodified><D:getetag>x</D:getetag>", 9, "424 Failed"),
         (&format!("<D:lastmodified>8</D:lastmodified><a>{}</a>", "x".repeat(4000)), 9, "507 Insufficient"),
         (r#"<color xmlns="urn:&quot;">&lt;red&gt;</color>"#, 9, "200 OK"),
+        (title, 9, "200 OK"),
     ] {
         let answer = app.expect("PROPPATCH zotero/a", &[], &patch(properties), 207).await;
         assert!(text(&answer).contains(status), "{answer:?}");
@@ -300,8 +302,18 @@ async fn metadata_and_folders() {
     app.expect("MOVE zotero/", &[("destination", "/dav/papers/")], "", 201).await;
     assert_eq!(app.list("").await, ["papers/"]);
     let listed = app.expect("PROPFIND papers/", &[], "", 207).await;
-    for expected in ["&lt;red", "00:00:09 GMT", stored.header("etag"), ">100000<"] {
+    for expected in ["&lt;red", title, "00:00:09 GMT", stored.header("etag"), ">100000<"] {
         assert!(text(&listed).contains(expected), "{expected}: {listed:?}");
+    }
+    for (wanted, found) in [
+        (r#"<prop><title xmlns="urn:z"/></prop>"#, title),
+        (r#"<prop><title xmlns="urn:z"/><getetag/></prop>"#, title),
+        ("<propname/>", r#"<title xmlns="urn:z"/>"#),
+    ] {
+        let request = format!(r#"<propfind xmlns="DAV:">{wanted}</propfind>"#);
+        let answer = app.expect("PROPFIND papers/a", &[], &request, 207).await;
+        assert!(text(&answer).contains(found) && !text(&answer).contains("&lt;red"), "{answer:?}");
+        assert_eq!(text(&answer).matches("<D:propstat>").count(), 1, "{answer:?}");
     }
     app.expect("PROPFIND papers/", &[("depth", "infinity")], "", 403).await;
     let quota = r#"<propfind xmlns="DAV:"><prop><quota-available-bytes/></prop></propfind>"#;
