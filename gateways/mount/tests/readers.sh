@@ -10,6 +10,9 @@ released() {
     done
 }
 
+# knows PROGRAM COMMAND
+knows() { "$1" "$2" --help &>/dev/null; }
+
 # restart_machines OPTION...
 restart_machines() {
     lab kill h1 h2 h3
@@ -67,14 +70,17 @@ check_readers() {
     mkdir m
     equal "$(far mount try/ m -- sh -c 'cmp expected m/link && stat -c %a:%U m/f')" 640:daemon
 
-    # So far, all have read the patches. A released program makes a node merge them, even in an exclusive folder.
+    # So far, all have read the patches, and so do releases with mounts. An earlier one makes a node merge them, even in an exclusive folder.
+    for program in $(released); do
+        if knows "$program" mount; then GOSSAMER=$program g get try/f - | cmp expected; fi
+    done
     equal "$(version try/f)" "$patched"
     lab spawn h5 exclusive gossamer mount --token-file try.key --exclusive try/ m -- sh -c 'touch mounted; sleep 600'
     await test -e mounted
     for method in PUT DELETE; do equal "$(s3 try/f -X $method -d '' -o /dev/null -w '%{http_code}')" 409; done
     for program in $(released); do
         GOSSAMER=$program g get try/f - | cmp expected
-        [ "$(version try/f)" -gt "$patched" ]
+        knows "$program" mount || [ "$(version try/f)" -gt "$patched" ]
         equal "$(GOSSAMER=$program g put expected try/x || echo "code $?")" "code 6"
     done
     g get --at kept try/f - | cmp expected
@@ -116,7 +122,7 @@ has_lines() { [ "$(grep -c "$2" "$1")" = "$3" ]; }
 
 check_watched() {
     local count watcher=$GOSSAMER
-    for program in $(released); do if "$program" watch --help &>/dev/null; then watcher=$program; fi; done
+    for program in $(released); do if knows "$program" watch; then watcher=$program; fi; done
     count=$(scaled 5000)
     mkdir many
     (cd many && seq "$count" | split -l 1 -a 5)
