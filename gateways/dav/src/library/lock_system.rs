@@ -25,6 +25,8 @@ pub(super) struct LockSystem {
     now_ms: u64,
     /// For a new lock.
     token: String,
+    /// For a new lock, in XML. The library would hand over a changed one.
+    owner: String,
 }
 
 impl LockSystem {
@@ -36,7 +38,12 @@ impl LockSystem {
             person: call.store.person().to_owned(),
             now_ms: world.clock.unix_ms(),
             token: format!("urn:gossamer:lock:{}", hex(&world.random.id())),
+            owner: String::new(),
         }
+    }
+
+    pub(super) fn with_owner(self, owner: &str) -> Self {
+        LockSystem { owner: owner.to_owned(), ..self }
     }
 
     /// Returns the table, and the token that a new lock has in it.
@@ -74,21 +81,16 @@ impl DavLockSystem for LockSystem {
         &self,
         path: &DavPath,
         _: Option<&str>,
-        owner: Option<&Element>,
+        _: Option<&Element>,
         timeout: Option<Duration>,
         is_shared: bool,
         is_deep: bool,
     ) -> LsFuture<'_, Result<DavLock, DavLock>> {
-        // The library has given it the prefix D, which the request need not have declared.
-        let owner = owner.cloned().map(|mut owner| {
-            owner.namespaces.get_or_insert_with(xmltree::Namespace::empty).force_put("D", xml::DAV);
-            owner
-        });
         let wanted = Lock {
             token: self.token.clone(),
             name: name_of(path),
             person: self.person.clone(),
-            owner: owner.and_then(|owner| xml::write(&owner).ok()).unwrap_or_default(),
+            owner: self.owner.clone(),
             is_shared,
             is_deep,
             until_ms: self.end_ms(timeout),

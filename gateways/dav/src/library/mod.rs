@@ -89,6 +89,7 @@ pub(crate) async fn lock(
     call: &Call<'_>,
     resource: &Resource,
     body: Bytes,
+    owner: &str,
     table: Table,
 ) -> Result<(Table, (Response<Body>, String)), Refusal> {
     let is_renewal = body.is_empty();
@@ -107,7 +108,7 @@ pub(crate) async fn lock(
         request.headers_mut().insert("timeout", timeout.clone());
     }
     let tree = Tree::new(resource.clone(), None, None);
-    let locks = LockSystem::new(call, Arc::new(table));
+    let locks = LockSystem::new(call, Arc::new(table)).with_owner(owner);
     let response = collect(handle(call, request, &tree, &locks).await?).await?;
     let (table, token) = locks.finish();
     Ok((table, (response, token)))

@@ -37,12 +37,7 @@ pub(crate) async fn take(call: &Call<'_>, body: Sent) -> Result<Response<Body>, 
     let (path, store) = (&call.path, &call.store);
     let body = xml::receive(body).await?;
     let is_renewal = body.is_empty();
-    if !is_renewal
-        && let Some(owner) = xml::parse_as("lockinfo", &body)?.get_child("owner")
-        && xml::write(owner)?.len() > MAX_OWNER_BYTES
-    {
-        return Err(Refusal::invalid(format!("the owner of a lock has more than {MAX_OWNER_BYTES} bytes")));
-    }
+    let owner = if is_renewal { String::new() } else { read_owner(&body)? };
     let (found, grants, locks) = tokio::try_join!(
         Box::pin(store.find(path)),
         Box::pin(store.grants()),
@@ -57,7 +52,7 @@ pub(crate) async fn take(call: &Call<'_>, body: Sent) -> Result<Response<Body>, 
         store.check_parent(path).await?;
         call.check_unlocked(&locks, &path.parent(), Reach::Content)?;
     }
-    let ask = |table| library::lock(call, &resource, body.clone(), table);
+    let ask = |table| library::lock(call, &resource, body.clone(), &owner, table);
     let (mut response, token) = Box::pin(call.dav.locks.change(ask)).await?;
     if is_new {
         // WebDAV wants an empty file. One that somebody else has stored meanwhile stays.
@@ -72,6 +67,16 @@ pub(crate) async fn take(call: &Call<'_>, body: Sent) -> Result<Response<Body>, 
         }
     }
     Ok(response)
+}
+
+/// Empty if the request names none.
+fn read_owner(body: &[u8]) -> Result<String, Refusal> {
+    let request = xml::parse_as("lockinfo", body)?;
+    let owner = request.get_child("owner").map(xml::write).transpose()?.unwrap_or_default();
+    if owner.len() > MAX_OWNER_BYTES {
+        return Err(Refusal::invalid(format!("the owner of a lock has more than {MAX_OWNER_BYTES} bytes")));
+    }
+    Ok(owner)
 }
 
 pub(crate) async fn release(call: &Call<'_>) -> Result<Response<Body>, Refusal> {

@@ -17,7 +17,7 @@ use crate::browser::{Answer, Browser};
 use crate::cluster::Cluster;
 
 const LOCK: &str = r#"<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope><locktype><write/></locktype>
-    <owner>&lt;anna&gt;</owner></lockinfo>"#;
+    <owner xml:lang="de">&lt;anna&gt;</owner></lockinfo>"#;
 
 /// A WebDAV client at one machine.
 struct App {
@@ -368,7 +368,7 @@ async fn locks() {
     let taken = tokio::join!(one.send("LOCK notes/a", &[], LOCK), other.send("LOCK notes/a", &[], LOCK));
     let (granted, refused) = if taken.0.status == 200 { taken } else { (taken.1, taken.0) };
     assert_eq!((granted.status, refused.status), (200, 423), "{granted:?}");
-    assert!(text(&granted).contains("&lt;anna"), "{granted:?}");
+    assert!(text(&granted).contains(r#" xml:lang="de">&lt;anna"#), "{granted:?}");
     let token = granted.header("lock-token");
     let shown = format!("({token})");
     for app in [&one, &other] {
