@@ -41,6 +41,7 @@ use crate::storage::open::{self, Storage};
 use crate::storage::scrub;
 use crate::{far, raft, write};
 use barred_node::{BarredNode, RunEnd, suspend};
+use begin::Start;
 pub use error::RunError;
 pub use judge::Lacks;
 use judge::SetBackDetector;
@@ -147,17 +148,25 @@ async fn live(
     let member = match folder.identity().member.clone() {
         Some(member) => {
             let detector = SetBackDetector::new(folder, &storage, &member, &admission);
-            if let Some(lacks) =
-                begin::begin(&config, &storage, &member, &admission, &detector, early).await?
-            {
-                drop((control, data));
-                let barred = suspend(&config, folder, &storage, lacks).await?;
-                drop(detector);
-                let closed = close(&config, storage, folder.dir()).await;
-                distrust_unless_closed(closed, folder)?;
-                return as_barred(&member).stay(folder, &barred).await;
+            let start = begin::begin(&config, &storage, &member, &admission, &detector, early).await?;
+            drop(detector);
+            match start {
+                Start::TakePart => member,
+                Start::Suspend(lacks) => {
+                    drop((control, data));
+                    let barred = suspend(&config, folder, &storage, lacks).await?;
+                    let closed = close(&config, storage, folder.dir()).await;
+                    distrust_unless_closed(closed, folder)?;
+                    return as_barred(&member).stay(folder, &barred).await;
+                }
+                Start::FollowEpoch(epoch) => {
+                    let closed = close(&config, storage, folder.dir()).await;
+                    distrust_unless_closed(closed, folder)?;
+                    folder.recovered(epoch)?;
+                    tracing::info!(epoch, "this far replica follows a recovery of its cluster");
+                    return Ok(RunEnd::Restart);
+                }
             }
-            member
         }
         None => {
             config.standing.send_replace(Standing::Leaderless("a cluster that takes it in".to_owned()));
@@ -184,6 +193,12 @@ async fn live(
                 let barred = Barred { state: State::Diverged, why: found.to_string() };
                 folder.bar(barred.clone())?;
                 barred
+            }
+            // Its next start compares its log with the new leader's.
+            RunError::SetBack(Lacks::Recovery(_)) if role == Role::Far => {
+                node.end_raft().await;
+                distrust_unless_closed(node.close(folder.dir()).await, folder)?;
+                return Ok(RunEnd::Restart);
             }
             RunError::SetBack(lacks) => suspend(&config, folder, &node.storage, lacks).await?,
             RunError::Recovery(epoch) => {

@@ -67,7 +67,7 @@ pub(super) async fn run(common: &Common, args: Recover) -> Result<(), Failure> {
     let names = &super::nodes::names(&client).await.unwrap_or_default();
     if args.lost.is_empty() {
         tell(common, &left, names, false, None)?;
-        return left.refusal.as_ref().map_or(Ok(()), |why| Err(refused(why)));
+        return check_possible(&left);
     }
     check(&left, names, &args.lost)?;
     if !args.yes {
@@ -84,8 +84,8 @@ fn refused(why: &str) -> Failure {
     Failure::new(REFUSED, format!("the cluster cannot be recovered now: {why}"))
 }
 
-/// Fails unless `named` are all the silent voters, and no other machine except a silent partner.
-fn check(left: &Left, names: &MachineNames, named: &[String]) -> Result<(), Failure> {
+/// Fails if the cluster must not be recovered, or no machine can continue it.
+fn check_possible(left: &Left) -> Result<(), Failure> {
     if let Some(why) = &left.refusal {
         return Err(refused(why));
     }
@@ -94,6 +94,12 @@ fn check(left: &Left, names: &MachineNames, named: &[String]) -> Result<(), Fail
             "no responding machine can continue the cluster; `gossamer rescue` extracts files from the disks";
         return Err(Failure::new(REFUSED, why));
     }
+    Ok(())
+}
+
+/// Fails unless `named` are all the silent voters, and no other machine except a silent partner.
+fn check(left: &Left, names: &MachineNames, named: &[String]) -> Result<(), Failure> {
+    check_possible(left)?;
     let is_meant =
         |name: &str, id, addr: Option<&str>| is_id_or_address(name, id, addr) || names.find(name) == Ok(id);
     for name in named {

@@ -19,8 +19,32 @@ fn wait_far(clients: &Clients<'_>, what: &str, condition: impl Fn(&Value) -> boo
 
 #[track_caller]
 fn wait_whole(clients: &Clients<'_>) -> Value {
+    wait_whole_at(clients, "h1")
+}
+
+#[track_caller]
+fn wait_whole_at(clients: &Clients<'_>, host: &str) -> Value {
     let now_ms = gossamer_world::World::real().clock.unix_ms();
-    wait_far(clients, "the far replica to be whole", |far| far["whole_ms"].as_u64() >= Some(now_ms))
+    let is_whole = |status: &Value| status["far"][0]["whole_ms"].as_u64() >= Some(now_ms);
+    wait_lasting("the far replica to be whole", || clients.status(host).filter(is_whole))
+}
+
+/// Declares all silent voters lost, and returns the report.
+#[track_caller]
+fn recover(clients: &Clients<'_>, host: &str) -> Value {
+    let left = wait_lasting("the loss to be noticed", || {
+        let looked = clients.run(host, &["recover", "--json"]);
+        (looked.code == 0).then(|| looked.json().remove(0))
+    });
+    clients
+        .run(host, &["recover", "--lost", &list_lost(&left).join(","), "--yes", "--json"])
+        .ok()
+        .json()
+        .remove(0)
+}
+
+fn list_lost(report: &Value) -> Vec<String> {
+    report["lost"].as_array().unwrap().iter().map(|lost| lost["id"].to_string()).collect()
 }
 
 /// The replica is filled, misses more than the log keeps, and catches up. Then all home machines are destroyed while it lacks content.
@@ -79,16 +103,8 @@ fn continues_after_a_fire() {
     hosts.kill(&[FAR]);
     // As its service would.
     hosts.up(FAR, &["--far"]);
-    let left = wait_lasting("the loss to be noticed", || {
-        let looked = clients.run(FAR, &["recover", "--json"]);
-        (looked.code == 0).then(|| looked.json().remove(0))
-    });
-    let lost: Vec<String> = left["lost"].as_array().unwrap().iter().map(|it| it["id"].to_string()).collect();
-    let recovered = clients.run(FAR, &["recover", "--lost", &lost.join(","), "--yes", "--json"]).ok().json();
-    assert_eq!(
-        recovered[0]["incomplete"],
-        json!({"files": ["docs/new", "docs/replaced"], "old_versions": []})
-    );
+    let recovered = recover(&clients, FAR);
+    assert_eq!(recovered["incomplete"], json!({"files": ["docs/new", "docs/replaced"], "old_versions": []}));
     clients.check(FAR, "docs/early", 1, LARGE_BYTES);
     clients.check(FAR, "docs/small", 5, 100);
     clients.run(FAR, &["undo", "docs/replaced"]).ok();
@@ -97,7 +113,7 @@ fn continues_after_a_fire() {
 
     let data = hosts.path(FAR).join("data");
     let on_far = |args: &[&str]| Clients::new(&hosts, hosts.token_now(FAR)).run(FAR, args).ok();
-    for node in &lost {
+    for node in &list_lost(&recovered) {
         on_far(&["node", "remove", node, "--yes"]);
     }
     on_far(&["verify", "--drop-lost", "--yes"]);
@@ -107,6 +123,38 @@ fn continues_after_a_fire() {
     clients.put(FAR, "docs/after", 6, LARGE_BYTES);
     let status = clients.wait_voters(FAR, 1);
     assert_eq!((&status["healthy"], &status["far"]), (&json!(true), &json!([])), "{status}");
+}
+
+/// The first home machine is lost, and the second takes over. The replica follows without giving up what it has.
+#[test]
+fn survives_a_takeover_at_home() {
+    let Some(hosts) = Hosts::on_loopback(4) else { return };
+    let clients = hosts.found("h1", "lab");
+    hosts.up("h2", &["--token", &clients.token]);
+    hosts.up(FAR, &["--token", &clients.token, "--far"]);
+    let is_paired = |status: &Value| status["replicas"] == 1 && status["healthy"] == true;
+    wait_lasting("the two machines to pair", || clients.status("h1").filter(is_paired));
+    clients.put("h1", "docs/before", 1, LARGE_BYTES);
+    let id = wait_whole(&clients)["far"][0]["id"].clone();
+
+    hosts.kill(&["h1"]);
+    recover(&clients, "h2");
+    clients.put("h2", "docs/after", 2, LARGE_BYTES);
+    assert_eq!(
+        wait_whole_at(&clients, "h2")["far"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|far| &far["id"])
+            .collect::<Vec<_>>(),
+        [&id]
+    );
+    assert!(!hosts.path(FAR).join("data/damaged-1").exists());
+
+    hosts.kill(&["h2"]);
+    recover(&clients, FAR);
+    clients.check(FAR, "docs/before", 1, LARGE_BYTES);
+    clients.check(FAR, "docs/after", 2, LARGE_BYTES);
 }
 
 /// The only home machine loses its chunks, and gets them back from the far replica. While that is away, they are not lost.

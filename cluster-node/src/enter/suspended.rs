@@ -55,6 +55,14 @@ pub enum ReturnOutcome {
     Diverged(String),
 }
 
+/// Whether a leader has the entries that a node has named.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum LogComparison {
+    Holds,
+    Lacks(String),
+    Unknown { waiting_for: String },
+}
+
 impl Successor {
     /// Reads what an earlier start has written. None if there is no file or it is incomplete.
     pub(crate) fn read(world: &World, dir: &Path) -> io::Result<Option<Successor>> {
@@ -159,8 +167,7 @@ impl AdmissionClient {
         }
     }
 
-    /// Asks the leader of this epoch to admit the successor, through one queue server after the other. An error names what this node waits
-    /// for.
+    /// Asks the leader of this epoch to admit the successor. An error names what this node waits for.
     async fn admit_successor(
         &self,
         clients: &mut BTreeMap<String, Client>,
@@ -169,6 +176,36 @@ impl AdmissionClient {
         queues: &[String],
         epoch: u64,
     ) -> Result<ReturnOutcome, String> {
+        let request = self.successor_request(member, successor);
+        match self.ask_leader(clients, member, &request, queues, epoch).await {
+            LogComparison::Holds => Ok(ReturnOutcome::AsNewNode),
+            LogComparison::Lacks(why) => Ok(ReturnOutcome::Diverged(why)),
+            LogComparison::Unknown { waiting_for } => Err(waiting_for),
+        }
+    }
+
+    /// Asks the leader of this epoch whether it holds the entry `last`, and knows the member under its present id.
+    pub(crate) async fn compare_logs(
+        &self,
+        member: &Member,
+        last: Option<Position>,
+        epoch: u64,
+    ) -> LogComparison {
+        let queues: Vec<String> = self.queues.borrow().iter().take(SERVED).cloned().collect();
+        let request =
+            EnterRequest { set_back: true, holding: last.map(Into::into), ..self.request(Some(member)) };
+        self.ask_leader(&mut BTreeMap::new(), member, &request, &queues, epoch).await
+    }
+
+    /// Sends `request` to the leader of this epoch, through one queue server after the other.
+    async fn ask_leader(
+        &self,
+        clients: &mut BTreeMap<String, Client>,
+        member: &Member,
+        request: &EnterRequest,
+        queues: &[String],
+        epoch: u64,
+    ) -> LogComparison {
         let mut waiting_for = "a leader".to_owned();
         for queue in queues {
             let Ok(client) = self.client(clients, queue, Some(member)) else { continue };
@@ -182,14 +219,17 @@ impl AdmissionClient {
                 }
                 _ => continue,
             }
-            match self.ask(client, queue.clone(), self.successor_request(member, successor)).await {
-                EnterReply::In(answer) if answer.holds => return Ok(ReturnOutcome::AsNewNode),
-                EnterReply::Lacked(why) => return Ok(ReturnOutcome::Diverged(why)),
+            match self.ask(client, queue.clone(), request.clone()).await {
+                EnterReply::In(answer) if answer.holds => return LogComparison::Holds,
+                EnterReply::In(_) if request.node_id != 0 => {
+                    return LogComparison::Lacks("the leader lacks the admission of this node".to_owned());
+                }
+                EnterReply::Lacked(why) => return LogComparison::Lacks(why),
                 EnterReply::Wait(not_yet) => waiting_for = not_yet,
                 _ => {}
             }
         }
-        Err(waiting_for)
+        LogComparison::Unknown { waiting_for }
     }
 
     fn successor_request(&self, member: &Member, successor: &Successor) -> EnterRequest {

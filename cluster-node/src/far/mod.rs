@@ -3,6 +3,7 @@
 //! # Layout
 //! - [`role`]: the data folder remembers the role; `enter`: joins only a cluster that knows it
 //! - `throttle`: limits repair to `far-rate`; `takeover`: what changes when a recovery lets it continue
+//! - `epoch`: follows a recovery at home
 //! - `lead/far/`: the leader sends it the log, and notes when it was last whole
 //!
 //! # Invariants
@@ -15,6 +16,7 @@
 //! - That it has the content of every file that it knows: records arrive before their chunks.
 
 pub(crate) mod enter;
+pub(crate) mod epoch;
 pub mod role;
 pub(crate) mod takeover;
 pub(crate) mod throttle;

@@ -80,7 +80,7 @@ impl Source for RepairSource {
                 true => (self.node.holders.fetch(&hashes).await, self.list_far()),
                 false => (Vec::new(), self.order(parent)),
             };
-            let mut wanted: BTreeSet<Hash> = hashes.into_iter().collect();
+            let mut wanted: BTreeSet<Hash> = hashes.iter().copied().collect();
             for (hash, _) in &found {
                 wanted.remove(hash);
             }
@@ -88,7 +88,8 @@ impl Source for RepairSource {
                 if wanted.is_empty() {
                     break;
                 }
-                let asked: Vec<Hash> = wanted.iter().copied().collect();
+                // The caller's order is the one in which the chunks lie on the other node's disk.
+                let asked: Vec<Hash> = hashes.iter().copied().filter(|hash| wanted.contains(hash)).collect();
                 let FetchOutcome { chunks, .. } = self.ask(node, &asked).await;
                 if Some(node) == parent {
                     self.note(!chunks.is_empty());

@@ -55,7 +55,10 @@ pub(super) async fn admit(lead: &Lead, join: v1::Join, term: u64) -> Answer {
     if is_new && join.node_id != 0 && epoch(lead, join.node_id) != 0 {
         // A recovery or restore has left this member behind. It learns that from the epoch, and joins under another storage id or not at
         // all. So no node would ever answer under an id that it got here.
-        return joined(lead, join.node_id);
+        return Answer::Done(outcome::Kind::Joined(v1::Joined {
+            holds: false,
+            ..joined(lead, join.node_id)
+        }));
     }
     if is_new && wants_far {
         admit.far = Some(v1::FarState { whole_ms: 0, behind_since_ms: lead.node.world.clock.unix_ms() });
@@ -113,22 +116,21 @@ pub(super) async fn admit(lead: &Lead, join: v1::Join, term: u64) -> Answer {
     {
         return failed(Err(error));
     }
-    joined(lead, node_id)
+    Answer::Done(outcome::Kind::Joined(joined(lead, node_id)))
 }
 
 fn epoch(lead: &Lead, node_id: u64) -> u64 {
     lead.node.peers.target(node_id).epoch.unwrap_or(0)
 }
 
-fn joined(lead: &Lead, node_id: u64) -> Answer {
-    let joined = v1::Joined {
+fn joined(lead: &Lead, node_id: u64) -> v1::Joined {
+    v1::Joined {
         cluster_id: lead.node.member.cluster_id.clone(),
         node_id,
         cluster_name: lead.node.member.cluster_name.clone(),
         epoch: epoch(lead, node_id),
         holds: true,
-    };
-    Answer::Done(outcome::Kind::Joined(joined))
+    }
 }
 
 /// Refuses a node if the cluster's level is higher than `known`, the highest level that the node's program knows: the node could read

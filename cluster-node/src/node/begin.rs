@@ -20,7 +20,9 @@ use tokio::time::timeout;
 use super::RunError;
 use super::judge::{Lacks, SetBackDetector};
 use crate::config::Config;
+use crate::enter::suspended::LogComparison;
 use crate::enter::{AdmissionClient, EnterError, LeaderSearch};
+use crate::far::{self, role::Role};
 use crate::identity::Member;
 use crate::raft::promised;
 use crate::storage::open::Storage;
@@ -63,7 +65,18 @@ pub(super) async fn search_during<T>(
     (opened, found)
 }
 
-/// Returns what the folder lacks if it was set back. The node must then not take part.
+/// How a member starts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Start {
+    /// It takes part.
+    TakePart,
+    /// It must not take part, because its folder was set back or its cluster has gone on without it.
+    Suspend(Lacks),
+    /// It is a far replica, and starts again in the epoch of this recovery.
+    FollowEpoch(u64),
+}
+
+/// Decides how the member starts, and sets the term with which it begins.
 pub(super) async fn begin(
     config: &Config,
     storage: &Storage,
@@ -71,7 +84,7 @@ pub(super) async fn begin(
     admission: &AdmissionClient,
     detector: &SetBackDetector,
     early: EarlySearch,
-) -> Result<Option<Lacks>, RunError> {
+) -> Result<Start, RunError> {
     let unreadable = |error: io::Error| RunError::Failed(format!("the log: {error}"));
     let vote = promised::vote(&storage.log).map_err(unreadable)?;
     // A log without entries belongs to a founder that has yet to write the first one, or to a replica. Neither has led a term.
@@ -97,10 +110,19 @@ pub(super) async fn begin(
         never = admission.consult(member, &silent) => never,
     };
     if let LeaderSearch::LaterEpoch(epoch) = led {
-        return Ok(Some(Lacks::Recovery(epoch)));
+        let suspend = Start::Suspend(Lacks::Recovery(epoch));
+        if admission.role != Role::Far {
+            return Ok(suspend);
+        }
+        match far::epoch::compare_logs(admission, member, storage, epoch).await? {
+            LogComparison::Holds => return Ok(Start::FollowEpoch(epoch)),
+            LogComparison::Lacks(_) => return Ok(suspend),
+            // The running node notices if that leader returns.
+            LogComparison::Unknown { .. } => {}
+        }
     }
     if let Some(lacks) = detector.lacks().await {
-        return Ok(Some(lacks));
+        return Ok(Start::Suspend(lacks));
     }
     if let (Some(vote), LeaderSearch::NoLeader) = (vote, led) {
         let voters =
@@ -112,7 +134,7 @@ pub(super) async fn begin(
             promised::begin_with(&storage.log, member.node_id, term).await.map_err(unreadable)?;
         }
     }
-    Ok(None)
+    Ok(Start::TakePart)
 }
 
 #[cfg(test)]

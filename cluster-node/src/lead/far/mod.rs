@@ -114,7 +114,7 @@ fn begin_feed(lead: &Lead, report: &NodeReport) -> Option<Feed> {
     Some(Feed { process: report.process.clone(), sending: AbortOnDropHandle::new(sending) })
 }
 
-/// Removes the far replicas that this folder has been before. It gets a new id after a recovery at home, or if its log is damaged.
+/// Removes the far replicas that this folder has been before. It gets a new id if its log is damaged, or a recovery lacks part of it.
 async fn retire_former_ids(lead: &Lead, report: &NodeReport, term: u64) -> Result<(), ProposeError> {
     for former in report.replaces.iter().filter(|former| lead.node.catalogue.is_far(former.node_id)) {
         // Only the old folder knew its storage id.
