@@ -27,7 +27,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     builder = builder.boxed(".gossamer.v1.JournalRecord.kind.session");
     builder = builder.boxed(".gossamer.v1.NodeReport.smb").boxed(".gossamer.v1.Outcome.kind.shares");
     builder = builder.boxed(".gossamer.v1.NodeReport.confidential").boxed(".gossamer.v1.NodeReport.partner");
-    builder = builder.boxed(".gossamer.v1.NodeReport.far");
+    builder = builder.boxed(".gossamer.v1.NodeReport.far").boxed(".gossamer.v1.Failure.part");
     builder = builder.boxed(".gossamer.v1.ChangeKey.change.users");
     // The messages of the crate `records` are used, not generated again.
     for file in descriptors.file.iter().filter(|file| {

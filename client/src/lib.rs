@@ -22,6 +22,7 @@
 //! - [`Client`], [`Config`]: the entry points. Each operation has a file: [`put`], [`get`], `stat`, `holders`, `list`, `copy`,
 //!   `delete`, `describe`, [`verify`], `settings`, `remove_node`, `renew_token`, `keys`, [`recover`]; `neighbours`, `ping` and
 //!   `send_file` deal with other clusters
+//! - [`transaction`]: changes and conditions that apply together
 //! - [`connect`]: finds the cluster, and follows it when machines die
 //! - [`logins`]: invitations, passwords and login sessions; [`programs`]: keys and settings for `aws`, rclone and others
 //! - [`Listing`]: lists all names, page by page; [`folders`]: the folders that names form, and their sizes
@@ -107,6 +108,7 @@ pub mod sqlite;
 mod stat;
 mod subscriptions;
 pub mod topics;
+pub mod transaction;
 pub mod users;
 pub mod verify;
 mod watch;
@@ -157,6 +159,7 @@ pub use sink::{BytesSink, FileSink, Held, Sink, StreamSink, sync_disk};
 pub use source::{BytesSource, FileSource, Source, SourceError, StreamSource};
 pub use stat::StatError;
 pub use subscriptions::{Subscription, Target};
+pub use transaction::{Committed, Transaction, TransactionError};
 pub use verify::{NodeVerify, VerifyReport};
 pub use watch::{Change, Changed, Watch, WatchError, What};
 

@@ -30,7 +30,7 @@ pub mod transport;
 pub use gossamer_records::{
     alert, chunk_list, hard_link, hash, hex, history, level, limits, link, login, mount, name, object,
     partner, password, patch, placement, quota, reservation, rights, save, setting, share, size,
-    subscription, unhex, user,
+    subscription, transaction, unhex, user,
 };
 pub use transport::proof::Protocol;
 

@@ -4,9 +4,10 @@ mod table;
 
 use bytes::Buf;
 use prost::Message;
+use prost::encoding::{WireType, decode_key, decode_varint};
 pub use table::{Audience, Availability, Need, Terms};
 
-use crate::limits::TASK_BYTES;
+use crate::limits::{TASK_BYTES, TRANSACTION_BYTES};
 use crate::v1::{Task, task};
 
 /// Why a task cannot be performed.
@@ -24,23 +25,37 @@ pub enum TaskError {
 const RENEWAL_BYTES: usize = 5 << 10;
 /// Longest encoded `ReportSmb`.
 const SMB_REPORT_BYTES: usize = 20 << 10;
+/// Longest encoded `Transact`, which has an operation and an id beside its transaction.
+const TRANSACT_BYTES: usize = TRANSACTION_BYTES + (1 << 10);
+/// The number of `transact` in `Task`.
+const TRANSACT_FIELD: u32 = 470;
 
 /// Checks the length first, because a list of empty names takes twelve times its bytes once it is decoded.
 pub fn decode(task: impl Buf) -> Result<task::Kind, TaskError> {
-    if task.remaining() > TASK_BYTES {
+    let is_transaction =
+        || task.remaining() <= TRANSACT_BYTES && is_only_transact(task.chunk(), task.remaining());
+    if task.remaining() > TASK_BYTES && !is_transaction() {
         return Err(TaskError::TooLong(task.remaining()));
     }
     Task::decode(task).ok().and_then(|task| task.kind).ok_or(TaskError::Unreadable)
 }
 
-/// Whether an encoded task is a `Put`, a `CommitWrite` or a `PutMany`. Reads only the number of its field.
+/// Whether a task of `length` bytes that begins with `head` has no other field than a `Transact`, which has no lists.
+fn is_only_transact(head: &[u8], length: usize) -> bool {
+    let mut rest = head;
+    let is_transact = matches!(decode_key(&mut rest), Ok((TRANSACT_FIELD, WireType::LengthDelimited)));
+    is_transact
+        && decode_varint(&mut rest).is_ok_and(|own| own == (length - (head.len() - rest.len())) as u64)
+}
+
+/// Whether an encoded task is a `Put`, a `CommitWrite`, a `PutMany` or a `Transact`. Reads only the number of its field.
 pub fn stores_file(mut task: &[u8]) -> bool {
-    matches!(prost::encoding::decode_key(&mut task), Ok((2 | 3 | 26, _)))
+    matches!(decode_key(&mut task), Ok((2 | 3 | 26 | TRANSACT_FIELD, _)))
 }
 
 /// Whether an encoded task is a `RenewMount` or a `ReportSmb`, and nothing else.
 pub fn renews_mount(task: &[u8]) -> bool {
-    let is_report = matches!(prost::encoding::decode_key(&mut &*task), Ok((90, _)));
+    let is_report = matches!(decode_key(&mut &*task), Ok((90, _)));
     let max_bytes = if is_report { SMB_REPORT_BYTES } else { RENEWAL_BYTES };
     task.len() <= max_bytes
         && matches!(decode(task), Ok(task::Kind::RenewMount(_) | task::Kind::ReportSmb(_)))
@@ -104,5 +119,10 @@ mod tests {
         let list = encoded(task::Kind::ReadMany(v1::ReadMany { names: vec![String::new(); TASK_BYTES / 2] }));
         assert_eq!(decode(&list[..]), Err(TaskError::TooLong(list.len())));
         assert_eq!(decode(&b"\xff"[..]), Err(TaskError::Unreadable));
+        let transaction = vec![0; TRANSACTION_BYTES].into();
+        let transact = task::Kind::Transact(v1::Transact { transaction, ..Default::default() });
+        assert!(decode(&encoded(transact.clone())[..]) == Ok(transact));
+        let hidden = [encoded(task::Kind::Transact(v1::Transact::default())), list].concat();
+        assert_eq!(decode(&hidden[..]), Err(TaskError::TooLong(hidden.len())));
     }
 }

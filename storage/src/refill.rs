@@ -146,7 +146,7 @@ fn take_entry(chunks: &Chunks, entry: Bytes, taken: &mut Vec<Hash>) -> Result<()
     let Ok(v1::LogEntry { payload: Some(Payload::Batch(batch)), .. }) = v1::LogEntry::decode(entry) else {
         return Ok(());
     };
-    for content in batch.commands.iter().filter_map(v1::Command::inline_chunk) {
+    for content in batch.commands.iter().flat_map(v1::Command::inline_chunks) {
         let hash = Hash::of(content);
         if chunks.is_missing(&hash)? {
             chunks.put(hash, content, Purpose::Apply)?;

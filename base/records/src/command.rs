@@ -6,8 +6,28 @@ use crate::mount;
 use crate::v1::{self, command::Kind, history_change, mount_change};
 
 impl v1::Command {
+    /// Returns the changes of a transaction. Any other command is its own only change.
+    pub fn changes(&self) -> &[v1::Command] {
+        match &self.kind {
+            Some(Kind::Transaction(transaction)) => &transaction.changes,
+            _ => std::slice::from_ref(self),
+        }
+    }
+
+    /// Like [`Command::changes`](v1::Command::changes), to alter them.
+    pub fn changes_mut(&mut self) -> &mut [v1::Command] {
+        match self.kind {
+            Some(Kind::Transaction(ref mut transaction)) => &mut transaction.changes,
+            _ => std::slice::from_mut(self),
+        }
+    }
+
     /// Returns the names of the files that the command affects. A batch has each name at most once.
     pub fn affected_names(&self) -> impl Iterator<Item = &str> {
+        self.changes().iter().flat_map(v1::Command::own_names)
+    }
+
+    fn own_names(&self) -> impl Iterator<Item = &str> {
         let (name, other) = match &self.kind {
             Some(Kind::Put(put)) => (Some(&put.name), None),
             Some(Kind::Commit(commit)) => (Some(&commit.name), None),
@@ -45,10 +65,13 @@ impl v1::Command {
         })
     }
 
-    /// Whether the command affects names that are not known beforehand, so that no other may be in its batch.
+    /// Whether the command numbers its records itself, or affects names that are not known beforehand. No other may be in its batch.
     pub fn needs_own_batch(&self) -> bool {
-        let Some(Kind::Mount(change)) = &self.kind else { return false };
-        matches!(change.kind, Some(mount_change::Kind::MoveFolder(_) | mount_change::Kind::ContinueMove(_)))
+        use mount_change::Kind::{ContinueMove, MoveFolder};
+        match &self.kind {
+            Some(Kind::Mount(change)) => matches!(change.kind, Some(MoveFolder(_) | ContinueMove(_))),
+            other => matches!(other, Some(Kind::Transaction(_))),
+        }
     }
 
     /// Returns the move of a folder.
@@ -71,8 +94,12 @@ impl v1::Command {
         (revision.kind() != v1::RevisionKind::New).then_some(name.as_str())
     }
 
-    /// Returns the chunk that comes with the command: a small file, a patch or a hash tree. The log may have its only copy.
-    pub fn inline_chunk(&self) -> Option<&Bytes> {
+    /// Returns the chunks that come with the command: small files, patches and hash trees. The log may have their only copy.
+    pub fn inline_chunks(&self) -> impl Iterator<Item = &Bytes> {
+        self.changes().iter().filter_map(v1::Command::own_chunk)
+    }
+
+    fn own_chunk(&self) -> Option<&Bytes> {
         let content = match self.kind.as_ref()? {
             Kind::Put(put) => &put.data,
             Kind::Commit(commit) => &commit.revision.as_ref()?.tree,

@@ -4,6 +4,7 @@
 //! - [`v1`]: messages, which protox generates from `wire/records.proto`
 //! - [`limits`]: every limit of the system, with unit and reason
 //! - [`name`]: the rules for file names
+//! - [`transaction`]: changes and conditions that apply together
 //! - [`chunk_list`]: the hashes of a file's chunks, as they are stored in its record
 //! - [`hash`]: the name of a chunk; [`hex()`], [`unhex`]: bytes in readable form, and back; [`size`]: sizes for people
 //! - [`object`]: single fields of the metadata that S3 clients gave a file
@@ -49,6 +50,7 @@ pub mod setting;
 pub mod share;
 pub mod size;
 pub mod subscription;
+pub mod transaction;
 pub mod user;
 
 pub use hex::{hex, unhex};

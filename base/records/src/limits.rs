@@ -25,6 +25,14 @@ pub const READ_TOGETHER_BYTES: usize = 512 << 10;
 pub const PUT_TOGETHER: usize = 32;
 /// Bytes of the puts in one request: no more than a single put can have, so that the bounds on the memory of requests hold.
 pub const PUT_TOGETHER_BYTES: usize = INLINE_BYTES + OBJECT_BYTES;
+/// Parts of one transaction: as many as the names that one entry moves. Apply checks it, so another value needs a new level.
+pub const TRANSACTION_PARTS: usize = 10_000;
+/// Conditions on folders in one transaction, each of which may make apply read all of its names. Another value needs a new level.
+pub const TRANSACTION_FOLDERS: usize = 64;
+/// Bytes of an encoded transaction: as many as a full batch has, so that it delays other writes no longer.
+pub const TRANSACTION_BYTES: usize = APPEND_BYTES;
+/// Bytes of the records that one transaction replaces or deletes: those of about 500 GiB of content. Another value needs a new level.
+pub const TRANSACTION_RECORD_BYTES: usize = 16 << 20;
 /// Hashes in one request that asks which chunks a node holds.
 pub const HAVE_HASHES: usize = 1024;
 /// Chunks that a data port accepts in one request. Requests for more than [`PART_CHUNKS`] are for nodes that lack many small chunks, and
@@ -42,7 +50,7 @@ pub const OBJECT_BYTES: usize = 16 << 10;
 
 /// Largest gRPC message in bytes: a batch of inline files, a page of names or a part of a snapshot, all with room to spare.
 pub const MESSAGE_BYTES: usize = 8 << 20;
-/// Longest task that is decoded, in bytes: about three times the longest valid one, which is a put with its content.
+/// Longest task that is decoded, in bytes, except for a transaction: about three times a put with its content.
 pub const TASK_BYTES: usize = 256 << 10;
 /// Largest HTTP/2 frame in bytes. Each frame takes a write and a read of its own, so a group of small files should fit into one (the
 /// default is 16 KiB). On a connection of 50 Mbit/s, data behind a frame waits 10 ms.

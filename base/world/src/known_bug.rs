@@ -58,6 +58,8 @@ pub enum KnownBug {
     SealedBeforePairing,
     /// A voter whose log ends paired leads after a start, although its partner has not answered.
     LeadsWithoutPartner,
+    /// The changes of a transaction that precede a refused one stay applied.
+    TransactionAppliedInPart,
     /// Undo since a moment takes the empty record with which a mount creates a file for that file's earlier state.
     UnfinishedSaveIsFirstState,
     /// Undo of a file brings back what a mount has stored in the middle of a save.
@@ -78,7 +80,7 @@ pub enum KnownBug {
 
 impl KnownBug {
     /// Those that the simulation has to find. The others are listed in `testing/journeys/`.
-    pub const SIMULATED: [KnownBug; 26] = [
+    pub const SIMULATED: [KnownBug; 27] = [
         KnownBug::AcknowledgedBeforeSync,
         KnownBug::BarrierBeforeClaim,
         KnownBug::SealedUnderAnotherMembership,
@@ -105,6 +107,7 @@ impl KnownBug {
         KnownBug::ReleasedOnlyInMemory,
         KnownBug::SealedBeforePairing,
         KnownBug::LeadsWithoutPartner,
+        KnownBug::TransactionAppliedInPart,
     ];
 }
 

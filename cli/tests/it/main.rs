@@ -33,6 +33,7 @@ mod s3;
 mod safety;
 mod terminal;
 mod topics;
+mod transactions;
 mod transcripts;
 mod trees;
 mod usage;

@@ -34,7 +34,7 @@ pub enum TakenError {
         /// Full name.
         name: String,
         /// Why not.
-        error: StatError,
+        error: Box<StatError>,
     },
     /// The check for a conflicting folder failed.
     #[error(transparent)]
@@ -75,7 +75,7 @@ impl Client {
         match self.stat(folder).await {
             Ok(_) => Err(TakenError::File { name: name.to_owned(), file: folder.to_owned() }),
             Err(error) if matches!(error.kind(), Kind::NotFound | Kind::Refused) => Ok(()),
-            Err(error) => Err(TakenError::Stat { name: name.to_owned(), error }),
+            Err(error) => Err(TakenError::Stat { name: name.to_owned(), error: Box::new(error) }),
         }
     }
 }

@@ -17,9 +17,9 @@ use crate::retry::AskError;
 use crate::source::{Source, SourceError};
 
 /// Bytes that a cluster certainly seals in a second, even on spinning disks. Large files get more time for it.
-const SEALED_BYTES_PER_SECOND: u64 = 32 << 20;
+pub(crate) const SEALED_BYTES_PER_SECOND: u64 = 32 << 20;
 /// How often missing chunks are sent again before the client concludes that the cluster cannot keep them.
-const MAX_RESEND_ROUNDS: u32 = 16;
+pub(crate) const MAX_RESEND_ROUNDS: u32 = 16;
 /// How often a refused commit is tried again with the current leader.
 const MAX_REFUSALS: u32 = 3;
 
@@ -34,21 +34,8 @@ impl Upload<'_> {
         source: &mut dyn Source,
     ) -> Result<Written, PutError> {
         let ended = self.commit_all(content, chunks, lists, source).await;
-        if self.budget.uncertain { ended.map_err(|error| self.unknown(error)) } else { ended }
-    }
-
-    fn unknown(&self, error: PutError) -> PutError {
-        let last = match error {
-            PutError::NoSpace { why, .. } => why,
-            PutError::Changed { how, .. } => format!("the source changed before it was read again ({how})"),
-            PutError::Source { error, .. } => format!("the source cannot be read again: {error}"),
-            PutError::Stream { .. } => {
-                "parts of the stream must be sent again, but a stream cannot be read twice".to_owned()
-            }
-            PutError::Ask(AskError::Nonsense { what, .. }) => what.to_owned(),
-            other => return other,
-        };
-        PutError::Ask(AskError::Unknown { doing: format!("put {}", self.put.display_name()), last })
+        let in_doubt = |error: PutError| error.in_doubt(format!("put {}", self.put.display_name()));
+        if self.budget.uncertain { ended.map_err(in_doubt) } else { ended }
     }
 
     /// Commits, sends missing chunks again, and commits again. `lists` are the chunks of the hash list, if it has any.
@@ -151,7 +138,7 @@ impl Upload<'_> {
     }
 
     /// Reads the missing chunks from the source again and sends them, a window at a time.
-    async fn send_again(
+    pub(super) async fn send_again(
         &mut self,
         missing: &Missing,
         content: &Content,

@@ -83,6 +83,21 @@ impl PutError {
             _ => Kind::Failed,
         }
     }
+
+    /// Returns what this error means after a commit that may have been carried out.
+    pub(crate) fn in_doubt(self, doing: String) -> PutError {
+        let last = match self {
+            PutError::NoSpace { why, .. } => why,
+            PutError::Changed { how, .. } => format!("the source changed before it was read again ({how})"),
+            PutError::Source { error, .. } => format!("the source cannot be read again: {error}"),
+            PutError::Stream { .. } => {
+                "parts of the stream must be sent again, but a stream cannot be read twice".to_owned()
+            }
+            PutError::Ask(AskError::Nonsense { what, .. }) => what.to_owned(),
+            other => return other,
+        };
+        PutError::Ask(AskError::Unknown { doing, last })
+    }
 }
 
 impl Put<'_> {

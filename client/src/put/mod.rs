@@ -1,7 +1,7 @@
 //! Stores files. A file of up to 64 KiB goes through the queue (`inline`), where concurrent puts `combine` their requests. The chunks of
 //! a larger one go directly to the leader (`upload`, in `window`s, each `send` over HTTP). The client makes the leader `keep` them
 //! until a `commit` turns them into the file. A file can also be `joined` from chunks that the cluster has already. A mount
-//! can `revise` some chunks of a file.
+//! can `revise` some chunks of a file. A transaction has its puts in `staging` until it commits them together.
 
 mod combine;
 mod commit;
@@ -11,6 +11,7 @@ mod joined;
 mod keep;
 mod revise;
 mod send;
+mod staging;
 mod upload;
 mod window;
 
@@ -23,9 +24,11 @@ use gossamer_proto::v1::{ObjectLock, Operation, Revision, Written};
 use gossamer_world::network::BoxFuture;
 
 pub(crate) use combine::Combiner;
+pub(crate) use commit::{MAX_RESEND_ROUNDS, SEALED_BYTES_PER_SECOND};
 pub use error::PutError;
 pub use joined::Joined;
-pub(crate) use revise::Revising;
+pub(crate) use revise::{Revising, revision_like};
+pub(crate) use staging::Staging;
 pub(crate) use window::SendingUploads;
 
 use crate::progress::{Progress, Silent};
@@ -165,11 +168,8 @@ impl Client {
 impl<'a> Put<'a> {
     fn run(self, source: &'a mut dyn Source) -> BoxFuture<'a, Result<Stored, PutError>> {
         Box::pin(async move {
-            let length = source.length();
-            self.progress.total(length);
-            if length.is_some_and(|length| length > FILE_BYTES) {
-                return Err(self.too_large());
-            }
+            self.progress.total(source.length());
+            self.check_length(source.length())?;
             let first = source.next().await.map_err(|error| self.unreadable(error))?;
             if first.len() <= INLINE_BYTES {
                 source.check().await.map_err(|error| self.unreadable(error))?;
@@ -179,6 +179,10 @@ impl<'a> Put<'a> {
                 Box::pin(self.upload(source, first)).await
             }
         })
+    }
+
+    pub(crate) fn check_length(&self, length: Option<u64>) -> Result<(), PutError> {
+        if length.is_some_and(|length| length > FILE_BYTES) { Err(self.too_large()) } else { Ok(()) }
     }
 
     /// The name to show in errors. For the internal files of an upload in parts, this is the name of the object.

@@ -65,9 +65,13 @@ impl Client {
         progress: &dyn Progress,
     ) -> Result<Stored, PutError> {
         let mut put = self.new_put(name::complete_entry(name)?, options, progress);
-        let posix = original.posix.and_then(Posix::for_copy);
-        put.revision =
-            Some(Box::new(Revision { posix, xattrs: original.xattrs.clone(), ..Default::default() }));
+        put.revision = Some(revision_like(original));
         put.run(&mut source).await
     }
+}
+
+/// Returns what gives a new file the mode, owner and extended attributes of `original`.
+pub(crate) fn revision_like(original: &FileRecord) -> Box<Revision> {
+    let posix = original.posix.and_then(Posix::for_copy);
+    Box::new(Revision { posix, xattrs: original.xattrs.clone(), ..Default::default() })
 }

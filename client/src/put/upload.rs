@@ -25,6 +25,8 @@ pub(super) struct Upload<'a> {
     undelivered: Option<u64>,
     /// The length of the source, or as much of it as has been read.
     least_size: u64,
+    /// Set in a transaction: the bytes that its other puts are known to have.
+    pub(super) others_size: Option<u64>,
     quota: QuotaCheck,
     pub(super) budget: RetryBudget<'a>,
     pub(super) ticket: Option<UploadTicket>,
@@ -33,8 +35,8 @@ pub(super) struct Upload<'a> {
     /// A commit was sent and may have been carried out. From then on the condition is not checked early, because our own commit
     /// may be what broke it.
     pub(super) committing: bool,
-    sent_bytes: u64,
-    resumed_bytes: u64,
+    pub(super) sent_bytes: u64,
+    pub(super) resumed_bytes: u64,
 }
 
 /// Whether the leader has compared the size of an upload with the quota. It has to before it gets the bytes, because undo gives way to them.
@@ -52,38 +54,8 @@ impl<'a> Put<'a> {
         first: Bytes,
     ) -> Result<Stored, PutError> {
         let mut upload = Upload::new(self, source.length());
-        let mut reader = Reader::new(self, source, first);
         let mut arrived = ArrivedChunks::new();
-        let mut window = reader.fill().await?;
-        let mut read_bytes = 0;
-        while !window.chunks.is_empty() {
-            let window_bytes: u64 = window.chunks.iter().map(|chunk| chunk.bytes().len() as u64).sum();
-            read_bytes += window_bytes;
-            upload.note_size(read_bytes);
-            // The next window is read, hashed and offered while this one is sent.
-            let ticket = upload.ticket.clone();
-            let mut next = pin!(async {
-                let mut next = reader.fill().await?;
-                if let Some(ticket) = &ticket {
-                    offer_early(ticket, &mut next).await;
-                }
-                Ok::<_, PutError>(next)
-            });
-            let read = upload.deliver_while_reading(&mut window, next.as_mut(), &mut arrived).await?;
-            arrived.hashes.extend(window.hashes());
-            upload.undelivered = upload.undelivered.map(|bytes| bytes.saturating_sub(window_bytes));
-            // The source may wait for this memory.
-            window.chunks.clear();
-            window = match read {
-                Some(read) => read?,
-                None => {
-                    let read = upload.keep_while_reading(next, &mut arrived).await;
-                    // Nothing was committed yet, so an interrupted attempt leaves no doubt.
-                    upload.budget.uncertain = false;
-                    read??
-                }
-            };
-        }
+        let reader = upload.deliver_all(source, first, &mut arrived).await?;
         let (content, source) = reader.finish(arrived.hashes).await?;
         let (chunks, lists) = upload.deliver_lists(&content.hashes).await?;
         let written = upload.commit(&content, &chunks, &lists, source).await?;
@@ -110,6 +82,7 @@ impl<'a> Upload<'a> {
             id,
             undelivered: length,
             least_size: length.unwrap_or(0),
+            others_size: None,
             quota: QuotaCheck::NoQuota,
             budget,
             ticket: None,
@@ -120,6 +93,47 @@ impl<'a> Upload<'a> {
             sent_bytes: 0,
             resumed_bytes: 0,
         }
+    }
+
+    /// Reads the source after its `first` piece to the end, sends it, and adds its chunks to `arrived`.
+    pub(super) async fn deliver_all(
+        &mut self,
+        source: &'a mut dyn crate::Source,
+        first: Bytes,
+        arrived: &mut ArrivedChunks,
+    ) -> Result<Reader<'a>, PutError> {
+        let mut reader = Reader::new(self.put, source, first);
+        let mut window = reader.fill().await?;
+        let mut read_bytes = 0;
+        while !window.chunks.is_empty() {
+            let window_bytes: u64 = window.chunks.iter().map(|chunk| chunk.bytes().len() as u64).sum();
+            read_bytes += window_bytes;
+            self.note_size(read_bytes);
+            // The next window is read, hashed and offered while this one is sent.
+            let ticket = self.ticket.clone();
+            let mut next = pin!(async {
+                let mut next = reader.fill().await?;
+                if let Some(ticket) = &ticket {
+                    offer_early(ticket, &mut next).await;
+                }
+                Ok::<_, PutError>(next)
+            });
+            let read = self.deliver_while_reading(&mut window, next.as_mut(), arrived).await?;
+            arrived.hashes.extend(window.hashes());
+            self.undelivered = self.undelivered.map(|bytes| bytes.saturating_sub(window_bytes));
+            // The source may wait for this memory.
+            window.chunks.clear();
+            window = match read {
+                Some(read) => read?,
+                None => {
+                    let read = self.keep_while_reading(next, arrived).await;
+                    // Nothing was committed yet, so an interrupted attempt leaves no doubt.
+                    self.budget.uncertain = false;
+                    read??
+                }
+            };
+        }
+        Ok(reader)
     }
 
     fn note_size(&mut self, read_bytes: u64) {
@@ -223,6 +237,7 @@ impl<'a> Upload<'a> {
             known: Hash::join(&window.hashes()),
             least_size: if self.committing { 0 } else { self.least_size },
             is_reserved: self.put.is_reserved,
+            others_size: self.others_size.map(|size| if self.committing { 0 } else { size }),
         };
         // Opening changes nothing, so a lost answer leaves no doubt.
         let uncertain = self.budget.uncertain;

@@ -1,7 +1,8 @@
 //! What only the leader does: the tasks of the leader queue, the membership and the upkeep of the log.
 //!
 //! # Layout
-//! - [`tasks`]: dispatches each task; `put_many`: several puts in one task; `admit`, `configure`: admit nodes, change settings
+//! - [`tasks`]: dispatches each task; `put_many`: several puts in one task; `transaction`: changes that apply together
+//! - `admit`, `configure`: admit nodes, change settings
 //! - [`membership`]: decides which nodes vote, and removes nodes
 //! - [`placement`]: decides which nodes store the content of large files
 //! - [`upkeep`]: proposes the entries that let old operations be forgotten and chunks be freed; `idle_collects`: when it stops
@@ -43,7 +44,8 @@ mod subscriptions;
 pub mod succession;
 pub mod tasks;
 mod token;
-pub mod upkeep;
+pub mod transaction;
+mod upkeep;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -14,7 +14,7 @@ use tokio_util::task::TaskTracker;
 use super::membership::remove;
 use super::{
     Lead, admit, alerts, authorities, backup, configure, history, keys, level, mounts, placement, put_many,
-    queue_servers, shares, subscriptions, token,
+    queue_servers, shares, subscriptions, token, transaction,
 };
 use crate::agreement::gate;
 use crate::neighbours;
@@ -76,6 +76,7 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
             let (size, commit) = (commit.size, Box::pin(lead.write.commit(commit, term, claim.deadline)));
             Box::pin(lead.stuck_uploads.observe(size, || lead.node.peers.sent_bytes(), commit)).await
         }
+        task::Kind::Transact(transact) => Box::pin(transaction::transact(lead, transact, claim)).await,
         task::Kind::Copy(copy) => lead.write.copy(copy, term).await,
         task::Kind::Delete(delete) => lead.write.delete(delete, term).await,
         task::Kind::ChangeHistory(change) => Box::pin(history::change(lead, change, term)).await,

@@ -148,7 +148,7 @@ fn small_files(entry: &Entry) -> impl Iterator<Item = &Bytes> {
         Payload::Batch(batch) => &batch.commands[..],
         Payload::Blank | Payload::Membership(_) | Payload::Raise(_) => &[],
     };
-    commands.iter().filter_map(v1::Command::inline_chunk)
+    commands.iter().flat_map(v1::Command::inline_chunks)
 }
 
 fn keep_small(chunks: &Chunks, entries: &[Entry]) -> Result<Vec<(u64, u64)>, ChunkError> {

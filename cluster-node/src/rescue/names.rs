@@ -307,7 +307,7 @@ fn assume_membership(catalogue: &Catalogue, mut entries: Vec<Entry>) -> Vec<Entr
         match &mut entry.payload {
             Payload::Membership(_) => present = Some(entry.at),
             Payload::Batch(batch) => {
-                for command in &mut batch.commands {
+                for command in batch.commands.iter_mut().flat_map(v1::Command::changes_mut) {
                     if let Some(Kind::Commit(commit)) = &mut command.kind {
                         commit.sealed_under = present.map(Into::into);
                     }
@@ -343,21 +343,22 @@ pub(super) fn apply_one_by_one(
 /// Returns the names of files that an entry may replace or delete.
 fn changed(entry: &Entry) -> BTreeSet<String> {
     let Payload::Batch(batch) = &entry.payload else { return BTreeSet::new() };
-    let names = batch.commands.iter().flat_map(|command| match &command.kind {
-        Some(Kind::Put(put)) => vec![&put.name],
-        Some(Kind::Commit(commit)) => vec![&commit.name],
-        Some(Kind::Remove(remove)) => vec![&remove.name],
-        Some(Kind::CopyFile(copy)) => vec![&copy.from, &copy.to],
-        Some(Kind::Mount(v1::MountChange { kind: Some(v1::mount_change::Kind::HardLink(link)) })) => {
-            vec![&link.to]
-        }
-        Some(Kind::History(change)) => match &change.kind {
-            Some(history_change::Kind::RemoveVersion(remove)) => vec![&remove.name],
-            Some(history_change::Kind::DropLost(lost)) => vec![&lost.name],
+    let names =
+        batch.commands.iter().flat_map(v1::Command::changes).flat_map(|command| match &command.kind {
+            Some(Kind::Put(put)) => vec![&put.name],
+            Some(Kind::Commit(commit)) => vec![&commit.name],
+            Some(Kind::Remove(remove)) => vec![&remove.name],
+            Some(Kind::CopyFile(copy)) => vec![&copy.from, &copy.to],
+            Some(Kind::Mount(v1::MountChange { kind: Some(v1::mount_change::Kind::HardLink(link)) })) => {
+                vec![&link.to]
+            }
+            Some(Kind::History(change)) => match &change.kind {
+                Some(history_change::Kind::RemoveVersion(remove)) => vec![&remove.name],
+                Some(history_change::Kind::DropLost(lost)) => vec![&lost.name],
+                _ => Vec::new(),
+            },
             _ => Vec::new(),
-        },
-        _ => Vec::new(),
-    });
+        });
     let is_file = |name: &&String| !name::is_folder(name) && !internal::is_internal(name);
     names.filter(is_file).cloned().collect()
 }

@@ -2,7 +2,7 @@
 
 use gossamer_world::files;
 
-use gossamer_proto::limits::OBJECT_BYTES;
+use gossamer_proto::limits::{OBJECT_BYTES, TRANSACTION_RECORD_BYTES};
 use gossamer_proto::name::{self, internal};
 use gossamer_proto::v1::{self, Code, Failure, outcome::Kind};
 
@@ -22,6 +22,15 @@ pub(super) enum Stop {
     Failed(Failure),
     /// Nothing was proposed: see [`Answer::Refused`].
     Refused(Failure),
+}
+
+impl Stop {
+    /// Names the part of a transaction that has failed.
+    pub(super) fn for_part(mut self, name: &str) -> Self {
+        let (Stop::Failed(failure) | Stop::Refused(failure)) = &mut self;
+        failure.part = Some(Box::new(v1::FailedPart { name: name.to_owned() }));
+        self
+    }
 }
 
 impl From<Result<Kind, Stop>> for Answer {
@@ -139,6 +148,18 @@ pub(super) fn of(applied: Result<Applied, ProposeError>, name: &str) -> Result<K
         Ok(Applied::MarkerAdded { version, id }) => {
             Ok(Kind::Deleted(v1::Deleted { version, marker: Some(id.into()) }))
         }
+        Ok(Applied::Transacted { version, modified_ms, version_id }) => {
+            Ok(Kind::Written(v1::Written { version, modified_ms, version_id: version_id.map(Into::into) }))
+        }
+        Ok(Applied::PartRefused(part)) => {
+            of(Ok(part.cause), &part.name).map_err(|stop| stop.for_part(&part.name))
+        }
+        Ok(Applied::TooLarge) => definite(
+            Code::Invalid,
+            format!(
+                "the records of the files that it replaces or deletes take more than {TRANSACTION_RECORD_BYTES} bytes; split it"
+            ),
+        ),
         Ok(Applied::Refused(refusal)) => Err(failed(refusal.into())),
         Ok(Applied::MountRefused(refused)) => Err(failed((*refused).into())),
         Ok(Applied::AwaitsMove { stepped_at }) => Err(failed(awaiting_move(stepped_at))),

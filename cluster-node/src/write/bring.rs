@@ -26,13 +26,13 @@ pub(super) fn must_send_chunks(context: &WriteContext, by: u64) -> bool {
 pub(super) async fn unsent(
     context: &WriteContext,
     by: u64,
-    task: &v1::CommitWrite,
+    upload_id: &[u8],
+    commit: &v1::Commit,
     hashes: &[Hash],
 ) -> Result<Vec<Hash>, Stop> {
-    let upload_id =
-        task.upload_id[..].try_into().map_err(|_| answer::invalid("an upload id has 16 bytes"))?;
-    let (tickets, depth, hashes) = (context.node.tickets.clone(), task.depth, hashes.to_vec());
-    let base = base(context, by, task).await?;
+    let upload_id = upload_id.try_into().map_err(|_| answer::invalid("an upload id has 16 bytes"))?;
+    let (tickets, depth, hashes) = (context.node.tickets.clone(), commit.depth, hashes.to_vec());
+    let base = base(context, by, commit).await?;
     let unsent = context.chunks(move |chunks| {
         let mut readable = BTreeSet::new();
         for hash in Hash::list(&base.chunks).unwrap_or_default() {
@@ -64,9 +64,9 @@ pub(super) async fn unsent(
 }
 
 /// Returns the record that a mount revises, whose chunks count as sent. It is empty unless the client may read it.
-async fn base(context: &WriteContext, by: u64, task: &v1::CommitWrite) -> Result<v1::FileRecord, Stop> {
-    let (access, name) = (context.node.catalogue.access(), task.name.clone());
-    if task.revision.is_none()
+async fn base(context: &WriteContext, by: u64, commit: &v1::Commit) -> Result<v1::FileRecord, Stop> {
+    let (access, name) = (context.node.catalogue.access(), commit.name.clone());
+    if commit.revision.is_none()
         || access.is_none_or(|access| access.clients.check(by, Rights::READ, &name).is_err())
     {
         return Ok(v1::FileRecord::default());

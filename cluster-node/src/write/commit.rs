@@ -1,8 +1,12 @@
-//! `CommitWrite`: seals the chunks, then proposes one small record.
+//! `CommitWrite`: seals the chunks, then proposes one small record. The large files of a transaction take the same steps.
 
+use std::sync::Arc;
+
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use gossamer_proto::chunk_list;
 use gossamer_proto::hash::Hash;
-use gossamer_proto::limits::{SEAL_PAUSE, SEALS};
+use gossamer_proto::limits::{HASHES_PER_CHUNK, SEAL_PAUSE, SEALS};
 use gossamer_proto::placement::is_bulk;
 use gossamer_proto::trace::{self, Stage};
 use gossamer_proto::v1::{self, command, outcome::Kind};
@@ -18,9 +22,15 @@ use super::pin::{PinError, PinOutcome, pin};
 use super::seal::Seal;
 use crate::raft::View;
 use crate::storage::catalogue::Applied;
+use crate::storage::extents::Purpose;
 use crate::storage::position::Position;
 
-/// Seals and proposes. Seals again if a change of membership, partner or placement, or a Collect, invalidated the seal.
+/// Number of files of one command that are sealed at the same time. They share the syncs of the disks.
+const PARALLEL_SEALS: usize = 32;
+/// Most chunks that one answer reports as missing: 1 MiB of hashes.
+const MAX_MISSING: usize = HASHES_PER_CHUNK;
+
+/// Checks the task, and seals and proposes its file.
 pub(super) async fn commit(
     context: &WriteContext,
     task: v1::CommitWrite,
@@ -28,53 +38,122 @@ pub(super) async fn commit(
     deadline: Instant,
 ) -> Result<Kind, Stop> {
     answer::check_name(&task.name)?;
-    answer::check_object(&task.object)?;
     let operation = answer::check_operation(task.operation.clone())?;
-    let hashes = chunk_list::check(task.size, &task.blake3, &task.chunks, task.depth)
-        .map_err(|error| answer::invalid(error.to_string()))?;
+    let command =
+        v1::Command { operation: Some(operation), kind: Some(command::Kind::Commit(record(&task))) };
+    seal_and_propose(context, command, &task.upload_id, &task.name, term, deadline).await
+}
+
+/// Seals the commits among the changes of a command, and proposes it. Seals again if a change of membership, partner or placement, or a
+/// Collect, invalidated a seal. `subject` names the command in messages.
+pub(super) async fn seal_and_propose(
+    context: &WriteContext,
+    mut command: v1::Command,
+    upload_id: &[u8],
+    subject: &str,
+    term: u64,
+    deadline: Instant,
+) -> Result<Kind, Stop> {
+    let operation = answer::check_operation(command.operation.clone())?;
+    let lists = commits(&mut command).map(|commit| check(commit)).collect::<Result<Vec<_>, _>>()?;
     if bring::must_send_chunks(context, operation.by) {
         context.leads(term)?;
-        let unsent = bring::unsent(context, operation.by, &task, &hashes).await?;
+        let mut unsent = Vec::new();
+        for (commit, hashes) in commits(&mut command).zip(&lists) {
+            unsent.extend(bring::unsent(context, operation.by, upload_id, commit, hashes).await?);
+        }
         if !unsent.is_empty() {
-            return missing(context, operation, &task.name, &unsent).await;
+            return missing(context, operation, subject, &unsent).await;
         }
     }
     for _ in 0..SEALS {
         let (view, under) = settled(context, term, deadline).await?;
         let placement = context.node.catalogue.placement();
         let purpose = answer::find_purpose(&operation);
-        let seal =
-            Seal { context, chunks: task.chunks.clone(), depth: task.depth, view: &view, deadline, purpose };
-        let sealing = trace::enter(Stage::Seal);
-        let partner = view.partner.paired();
-        // Without `copies N`, the quorum of a shard is the voters alone.
-        let is_placed = if partner.is_some() { placement.is_spread() } else { placement.index > 0 };
-        let sealed = if is_placed && is_bulk(task.size) {
-            Box::pin(bulk::seal(seal, &placement, &hashes, task.size)).await?
-        } else {
-            seal_on_voters(&seal, &hashes, chunk_list::content_chunks(task.size)).await?
-        };
-        drop(sealing);
-        let seal_number = match sealed {
-            Sealed::At(number) => number,
-            Sealed::Lacking(gone) => return missing(context, operation, &task.name, &gone).await,
+        let round = Round { context, view: &view, under, placement: &placement, deadline, purpose };
+        match Box::pin(round.seal_all(&mut command, &lists)).await? {
+            Sealed::At(_) => {}
+            Sealed::Lacking(gone) => return missing(context, operation, subject, &gone).await,
             Sealed::Overtaken => continue,
-        };
-        let commit = command::Kind::Commit(v1::Commit {
-            partner: partner.unwrap_or(0),
-            ..record(&task, under, placement.index, seal_number)
-        });
-        let command = v1::Command { operation: Some(operation.clone()), kind: Some(commit) };
+        }
         // A seal may take long, so the voters may change during it. Apply refuses a seal that a change of membership has invalidated.
         let _open = timeout_at(deadline, context.node.proposer.unpaused()).await.map_err(changing)?;
-        match context.node.proposer.propose(command, term).await {
+        match context.node.proposer.propose(command.clone(), term).await {
             Ok(Applied::SealAgain) => {}
-            applied => return answer::of(applied, &task.name),
+            Ok(Applied::PartRefused(part)) if part.cause == Applied::SealAgain => {}
+            applied => return answer::of(applied, subject),
         }
     }
     Err(answer::unavailable(format!(
         "{SEALS} attempts were overtaken by changes of membership or collections"
     )))
+}
+
+fn commits(command: &mut v1::Command) -> impl Iterator<Item = &mut v1::Commit> {
+    command.changes_mut().iter_mut().filter_map(|change| match &mut change.kind {
+        Some(command::Kind::Commit(commit)) => Some(commit),
+        _ => None,
+    })
+}
+
+/// Checks the metadata and the list of chunks of a file, and returns that list.
+fn check(commit: &v1::Commit) -> Result<Vec<Hash>, Stop> {
+    answer::check_object(&commit.object)?;
+    chunk_list::check(commit.size, &commit.blake3, &commit.chunks, commit.depth)
+        .map_err(|error| answer::invalid(error.to_string()))
+}
+
+/// One attempt to seal the files of a command, all under the same membership, partner and placement.
+struct Round<'a> {
+    context: &'a WriteContext,
+    view: &'a View,
+    under: Position,
+    placement: &'a Arc<v1::Placement>,
+    deadline: Instant,
+    purpose: Purpose,
+}
+
+impl Round<'_> {
+    /// Seals each commit, and notes the seal in it. `lists` has the hashes of each.
+    async fn seal_all(&self, command: &mut v1::Command, lists: &[Vec<Hash>]) -> Result<Sealed, Stop> {
+        let _sealing = trace::enter(Stage::Seal);
+        let mut waiting = commits(command).zip(lists);
+        let mut running = FuturesUnordered::new();
+        let (mut lowest, mut lacking) = (u64::MAX, Vec::new());
+        loop {
+            while running.len() < PARALLEL_SEALS
+                && let Some((commit, hashes)) = waiting.next()
+            {
+                running.push(self.seal(commit, hashes));
+            }
+            match running.next().await.transpose()? {
+                Some(Sealed::At(number)) => lowest = lowest.min(number),
+                Some(Sealed::Lacking(gone)) => lacking.extend(gone),
+                Some(Sealed::Overtaken) => return Ok(Sealed::Overtaken),
+                None if lacking.is_empty() => return Ok(Sealed::At(lowest)),
+                None => return Ok(Sealed::Lacking(lacking)),
+            }
+        }
+    }
+
+    async fn seal(&self, commit: &mut v1::Commit, hashes: &[Hash]) -> Result<Sealed, Stop> {
+        let Round { context, view, under, placement, deadline, purpose } = *self;
+        let seal =
+            Seal { context, chunks: commit.chunks.clone(), depth: commit.depth, view, deadline, purpose };
+        let partner = view.partner.paired();
+        // Without `copies N`, the quorum of a shard is the voters alone.
+        let is_placed = if partner.is_some() { placement.is_spread() } else { placement.index > 0 };
+        let sealed = if is_placed && is_bulk(commit.size) {
+            Box::pin(bulk::seal(seal, placement, hashes, commit.size)).await?
+        } else {
+            seal_on_voters(&seal, hashes, chunk_list::content_chunks(commit.size)).await?
+        };
+        if let Sealed::At(number) = sealed {
+            (commit.sealed_under, commit.seal_number) = (Some(under.into()), number);
+            (commit.partner, commit.placed_under) = (partner.unwrap_or(0), placement.index);
+        }
+        Ok(sealed)
+    }
 }
 
 /// How a seal has ended.
@@ -159,11 +238,14 @@ async fn missing(
     context.up_to_date().await?;
     match context.catalogue(move |catalogue| catalogue.outcome(&operation)).await? {
         Some(applied) => answer::of(Ok(applied), name),
-        None => Ok(Kind::Missing(v1::Missing { hashes: Hash::join(missing) })),
+        None => {
+            Ok(Kind::Missing(v1::Missing { hashes: Hash::join(&missing[..missing.len().min(MAX_MISSING)]) }))
+        }
     }
 }
 
-fn record(task: &v1::CommitWrite, under: Position, placed_under: u64, seal_number: u64) -> v1::Commit {
+/// Returns the commit of a task, not yet sealed.
+fn record(task: &v1::CommitWrite) -> v1::Commit {
     v1::Commit {
         name: task.name.clone(),
         condition: task.condition,
@@ -171,14 +253,11 @@ fn record(task: &v1::CommitWrite, under: Position, placed_under: u64, seal_numbe
         blake3: task.blake3.clone(),
         chunks: task.chunks.clone(),
         depth: task.depth,
-        sealed_under: Some(under.into()),
-        partner: 0,
-        placed_under,
-        seal_number,
         attributes: task.attributes,
         object: task.object.clone(),
         lock: task.lock,
         revision: task.revision.clone(),
+        ..Default::default()
     }
 }
 

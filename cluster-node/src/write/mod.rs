@@ -6,6 +6,7 @@
 //!   has to send itself
 //! - `partner`: the part of the only voter's partner in a seal
 //! - `bulk`: seals the content shard by shard, if the cluster has a placement
+//! - `transaction`: several puts, commits and deletions as one command
 //! - `reserve`: checks the disks for the reservation of a mount
 //! - `put`, `copy`, `remove`, `mount`: tasks that need no chunks; `answer`: converts the results of all
 //!
@@ -33,6 +34,7 @@ mod put;
 mod remove;
 mod reserve;
 mod seal;
+mod transaction;
 
 use std::sync::Arc;
 
@@ -88,6 +90,17 @@ impl Handle {
     /// Commits a file whose chunks were uploaded before.
     pub async fn commit(&self, task: v1::CommitWrite, term: u64, deadline: Instant) -> Answer {
         commit::commit(&self.0, task, term, deadline).await.into()
+    }
+
+    /// Applies a transaction, which is that of `task`, decoded and checked.
+    pub async fn transact(
+        &self,
+        task: v1::Transact,
+        transaction: v1::Transaction,
+        term: u64,
+        deadline: Instant,
+    ) -> Answer {
+        transaction::transact(&self.0, task, transaction, term, deadline).await.into()
     }
 
     /// Copies or renames a file or folder.

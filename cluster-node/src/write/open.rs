@@ -45,7 +45,7 @@ pub(super) async fn open(
     let has_quota = !is_reserved && Quotas(&context.node.catalogue).applies_to(&task.name);
     let least_size = task.least_size.max(task.length.unwrap_or(0));
     if has_quota && least_size > 0 {
-        Box::pin(may_fit_quota(context, &task.name, least_size)).await?;
+        Box::pin(may_fit_quota(context, &task.name, least_size, task.others_size)).await?;
     }
     let (tickets, has_to_bring) = (context.node.tickets.clone(), bring::must_send_chunks(context, by));
     let may_know = move |hash: &Hash| !has_to_bring || tickets.was_sent(by, upload_id, hash);
@@ -91,10 +91,20 @@ async fn may_hold(context: &WriteContext, name: String, condition: condition::Ki
 
 /// Saves the client an upload for which its bucket has no room, in the same way. It precedes the check of the disk, for which undo may give
 /// way.
-async fn may_fit_quota(context: &WriteContext, name: &str, length: u64) -> Result<(), Stop> {
+async fn may_fit_quota(
+    context: &WriteContext,
+    name: &str,
+    length: u64,
+    others_size: Option<u64>,
+) -> Result<(), Stop> {
     let foresee = || {
         let name = name.to_owned();
-        context.catalogue(move |catalogue| Quotas(catalogue).foresee_refusal(&name, length))
+        context.catalogue(move |catalogue| match others_size {
+            Some(others) => {
+                Quotas(catalogue).foresee_refusal_of_transaction(&name, length.saturating_add(others))
+            }
+            None => Quotas(catalogue).foresee_refusal(&name, length),
+        })
     };
     if foresee().await?.is_none() {
         return Ok(());

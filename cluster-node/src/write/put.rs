@@ -10,33 +10,6 @@ use super::answer::{self, Stop};
 
 /// Checks the task and proposes it.
 pub(super) async fn put(context: &WriteContext, task: v1::Put, term: u64) -> Result<Kind, Stop> {
-    name::check_content(&task.name, task.data.len()).map_err(|error| answer::invalid(error.to_string()))?;
-    answer::check_object(&task.object)?;
-    let operation = answer::check_operation(task.operation)?;
-    if task.data.len() > INLINE_BYTES {
-        let why =
-            format!("{} bytes are too many for a put; over {INLINE_BYTES} open a write", task.data.len());
-        return Err(answer::invalid(why));
-    }
-    if Hash::of(&task.data).as_bytes()[..] != task.blake3[..] {
-        let why = format!(
-            "the bytes of {} do not match the hash sent with them",
-            name::internal::owner(&task.name)
-        );
-        return Err(answer::failed(Failure::new(Code::Corrupt, why)));
-    }
-    context.leads(term)?;
-    // Apply must not fail, so it may use the reserve. Writes by clients are therefore refused here if they would need it, unless a
-    // mount has accepted them.
-    let bytes = task.data.len() as u64;
-    let purpose = answer::find_purpose(&operation);
-    if !context.node.chunks.space.has_room_now(bytes, purpose)
-        && let Err(refusal) = context.chunks(move |chunks| chunks.space.claim(bytes, purpose)).await
-    {
-        return Err(context.without_room(bytes, refusal.into()).await);
-    }
-    let _open = context.node.proposer.unpaused().await;
-    let name = task.name.clone();
     let put = v1::PutSmall {
         name: task.name,
         condition: task.condition,
@@ -47,6 +20,45 @@ pub(super) async fn put(context: &WriteContext, task: v1::Put, term: u64) -> Res
         lock: task.lock,
         revision: task.revision,
     };
+    let operation = answer::check_operation(task.operation)?;
+    check(&put)?;
+    context.leads(term)?;
+    claim_room(context, put.data.len() as u64, &operation).await?;
+    let _open = context.node.proposer.unpaused().await;
+    let name = put.name.clone();
     let command = v1::Command { operation: Some(operation), kind: Some(command::Kind::Put(put)) };
     answer::of(context.node.proposer.propose(command, term).await, &name)
+}
+
+/// Checks name, metadata and content.
+pub(super) fn check(put: &v1::PutSmall) -> Result<(), Stop> {
+    name::check_content(&put.name, put.data.len()).map_err(|error| answer::invalid(error.to_string()))?;
+    answer::check_object(&put.object)?;
+    if put.data.len() > INLINE_BYTES {
+        let why =
+            format!("{} bytes are too many for a put; over {INLINE_BYTES} open a write", put.data.len());
+        return Err(answer::invalid(why));
+    }
+    if Hash::of(&put.data).as_bytes()[..] != put.blake3[..] {
+        let why =
+            format!("the bytes of {} do not match the hash sent with them", name::internal::owner(&put.name));
+        return Err(answer::failed(Failure::new(Code::Corrupt, why)));
+    }
+    Ok(())
+}
+
+/// Apply must not fail, so it may use the reserve. Writes by clients are therefore refused here if they would need it, unless a mount has
+/// accepted them.
+pub(super) async fn claim_room(
+    context: &WriteContext,
+    bytes: u64,
+    operation: &v1::Operation,
+) -> Result<(), Stop> {
+    let purpose = answer::find_purpose(operation);
+    if !context.node.chunks.space.has_room_now(bytes, purpose)
+        && let Err(refusal) = context.chunks(move |chunks| chunks.space.claim(bytes, purpose)).await
+    {
+        return Err(context.without_room(bytes, refusal.into()).await);
+    }
+    Ok(())
 }

@@ -127,6 +127,7 @@ declare_tasks! {
         Put(task)                => Operation,   AlsoGuests, AfterRestore,  Need::Rights(to_write(&task.name), &task.name);
         PutMany(_)               => NoOperation, AlsoGuests, AfterRestore,  Need::Nothing;
         CommitWrite(task)        => Operation,   AlsoGuests, AfterRestore,  Need::Rights(to_write(&task.name), &task.name);
+        Transact(_)              => Operation,   AlsoGuests, AfterRestore,  Need::Nothing;
         Delete(task)             => Operation,   AlsoGuests, AfterRestore,  Need::Rights(to_write(&task.name), &task.name);
         Copy(task)               => Operation,   AlsoGuests, AfterRestore,  Need::Copy(task);
         SendFile(_)              => NoOperation, AlsoGuests, AfterRestore,  need_all_files();
@@ -240,7 +241,7 @@ mod tests {
 
     /// A task of each kind that the protocol has, with this content if it fits.
     fn make_all(content: &[u8]) -> impl Iterator<Item = Kind> {
-        (1..200).filter_map(|kind| crate::task::decode(&encode_field(kind, content)[..]).ok())
+        (1..600).filter_map(|kind| crate::task::decode(&encode_field(kind, content)[..]).ok())
     }
 
     fn name_all(is_chosen: impl Fn(&Kind) -> bool) -> String {
@@ -261,7 +262,7 @@ mod tests {
         assert_eq!(
             name_all(|task| task.terms().audience == AlsoGuests),
             "CommitWrite Copy Delete List OpenWrite Ping Put PutMany Read ReadMany ReadSubscriptions \
-             SendFile Serve Watch"
+             SendFile Serve Transact Watch"
         );
         assert_eq!(
             name_all(|task| task.terms().availability == DuringRestore),
@@ -277,7 +278,7 @@ mod tests {
         assert_eq!(
             name_all(|task| matches!(task.terms().need, Need::Nothing)),
             "Ping PutMany ReadHistory ReadKeys ReadLogins ReadMany ReadMounts ReadPast ReadRoots \
-             ReadShares ReadSubscriptions RenewMount Serve"
+             ReadShares ReadSubscriptions RenewMount Serve Transact"
         );
     }
 
@@ -303,6 +304,6 @@ mod tests {
                 found += usize::from(has_operation);
             }
         }
-        assert_eq!(found, 14);
+        assert_eq!(found, 15);
     }
 }

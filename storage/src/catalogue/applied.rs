@@ -40,6 +40,19 @@ pub enum Applied {
         /// The marker's S3 version id.
         id: VersionId,
     },
+    /// The transaction was applied.
+    Transacted {
+        /// Index of the log entry, which is the version of every file that it wrote.
+        version: u64,
+        /// The leader's Unix time in milliseconds.
+        modified_ms: u64,
+        /// The S3 version id of these files, if their bucket has versioning.
+        version_id: Option<VersionId>,
+    },
+    /// Nothing of a transaction was done. The result is remembered if its cause is.
+    PartRefused(Box<RefusedPart>),
+    /// The records that a transaction replaces or deletes are too large together.
+    TooLarge,
     /// The S3 version was amended or removed.
     VersionChanged {
         /// Its id.
@@ -121,6 +134,15 @@ pub enum Applied {
     Invalid,
 }
 
+/// Why a transaction was refused.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RefusedPart {
+    /// The name of a change or condition, or one that a condition on its folder does not allow.
+    pub name: String,
+    /// The result that this part would have had alone.
+    pub cause: Applied,
+}
+
 impl From<v1::MountRefused> for Applied {
     fn from(refused: v1::MountRefused) -> Self {
         Applied::MountRefused(Box::new(refused))
@@ -135,8 +157,15 @@ impl From<v1::MountRefusal> for Applied {
 
 /// The kind of [`Applied::MountRefused`] in an operation's row. A message follows it, where other kinds have numbers.
 const MOUNT_REFUSED: u8 = 50;
+/// The kind of [`Applied::PartRefused`]. Two bytes with the length of the name follow it, then the name and the row of the cause.
+const PART_REFUSED: u8 = 51;
 
 impl Applied {
+    /// Returns the result of a transaction in which this is the result for a name.
+    pub fn for_part(self, name: &str) -> Self {
+        Applied::PartRefused(Box::new(RefusedPart { name: name.to_owned(), cause: self }))
+    }
+
     /// Whether a file was written or removed.
     pub(super) fn has_changed_file(&self) -> bool {
         matches!(
@@ -168,6 +197,18 @@ impl Applied {
             Applied::VersionChanged { id, is_marker } => (12, &[(*id).into(), (*is_marker).into()]),
             Applied::SnapshotAdded(moment) => (13, &[moment.index, moment.unix_ms, moment.snapshot]),
             Applied::Refused(refusal) => (14, &[*refusal as u64]),
+            Applied::Transacted { version, modified_ms, version_id: None } => (15, &[*version, *modified_ms]),
+            Applied::Transacted { version, modified_ms, version_id: Some(id) } => {
+                (15, &[*version, *modified_ms, (*id).into()])
+            }
+            Applied::PartRefused(part) => {
+                let (length, cause) = (u16::try_from(part.name.len()).ok()?, part.cause.encode()?);
+                return Some(
+                    [&[PART_REFUSED][..], &length.to_be_bytes(), part.name.as_bytes(), &cause]
+                        .concat()
+                        .into(),
+                );
+            }
             Applied::MountRefused(refused) => {
                 return Some([vec![MOUNT_REFUSED], refused.encode_to_vec()].concat().into());
             }
@@ -204,6 +245,18 @@ impl Applied {
                 Ok(Applied::SnapshotAdded(v1::Moment { index, unix_ms, snapshot }))
             }
             (14, &[refusal], []) => (refusal as i32).try_into().map(Applied::Refused).map_err(|_| wrong()),
+            (15, &[version, modified_ms], []) => {
+                Ok(Applied::Transacted { version, modified_ms, version_id: None })
+            }
+            (15, &[version, modified_ms, id], []) => {
+                Ok(Applied::Transacted { version, modified_ms, version_id: Some(id.into()) })
+            }
+            (&PART_REFUSED, ..) => {
+                let (length, rest) = rest.split_first_chunk().ok_or_else(wrong)?;
+                let (name, cause) =
+                    rest.split_at_checked(u16::from_be_bytes(*length).into()).ok_or_else(wrong)?;
+                Ok(Applied::decode(cause)?.for_part(str::from_utf8(name).map_err(|_| wrong())?))
+            }
             (&MOUNT_REFUSED, ..) => v1::MountRefused::decode(rest).map(Applied::from).map_err(|_| wrong()),
             _ => Err(wrong()),
         }
@@ -299,6 +352,15 @@ mod tests {
                 "0d000000000000000100000000000000020000000000000003",
             ),
             (Applied::Refused(v1::HistoryRefusal::Compliance), "0e0000000000000002"),
+            (
+                Applied::Transacted { version: 1, modified_ms: 2, version_id: None },
+                "0f00000000000000010000000000000002",
+            ),
+            (
+                Applied::Transacted { version: 1, modified_ms: 2, version_id: Some(VersionId::Index(1)) },
+                "0f000000000000000100000000000000020000000000000001",
+            ),
+            (Applied::NotFound.for_part("a/b"), "330003612f6205"),
         ] {
             let row = outcome.encode().unwrap();
             assert_eq!(gossamer_records::hex(&row), expected);
@@ -307,6 +369,7 @@ mod tests {
         }
         assert_eq!(Applied::SealAgain.encode(), None);
         assert_eq!(Applied::TooOld.encode(), None);
+        assert_eq!(Applied::Denied.for_part("a/b").encode(), None);
         assert!(Applied::decode(b"").is_err());
     }
 }

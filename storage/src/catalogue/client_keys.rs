@@ -311,6 +311,11 @@ impl ClientKeys {
             Kind::Put(put) => self.check(by, rights::to_write(&put.name), &put.name),
             Kind::Commit(commit) => self.check(by, rights::to_write(&commit.name), &commit.name),
             Kind::Remove(remove) => self.check(by, rights::to_write(&remove.name), &remove.name),
+            Kind::Transaction(transaction) => {
+                transaction.read_names().try_for_each(|name| self.check(by, Rights::READ, name))?;
+                let mut changes = transaction.changes.iter().filter_map(|change| change.kind.as_ref());
+                changes.try_for_each(|change| self.judge(by, change))
+            }
             Kind::CopyFile(copy) => self.check_copy(by, &copy.from, &copy.to, copy.remove),
             Kind::AddKey(add) if add.link.is_some() => links::check_maker(self, by, &add.grants),
             Kind::GrantKey(grant) if has_made(&grant.name) => links::check_maker(self, by, &grant.grants),

@@ -75,6 +75,14 @@ impl Moves {
         })
     }
 
+    /// Returns a move of which the conditions of a transaction would see a half.
+    pub(super) fn find_hiding(&self, transaction: &v1::Transaction) -> Option<&FolderMove> {
+        self.under_way.iter().find(|begun| {
+            transaction.conditions.iter().any(|condition| begun.covers(&condition.name))
+                || transaction.folders.iter().any(|condition| begun.overlaps(&condition.folder))
+        })
+    }
+
     /// Whether a move that has not ended changes names in this folder.
     pub fn is_moving_in(&self, folder: &str) -> bool {
         self.under_way.iter().any(|begun| begun.overlaps(folder))

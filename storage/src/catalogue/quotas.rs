@@ -102,6 +102,19 @@ impl Quotas<'_> {
         Ok(quota.and_then(|quota| quota.find_exceeded(used.sum_with(versions), growth)))
     }
 
+    /// Returns the limit by which apply would refuse a transaction that stores so many bytes, even if it deleted all that the bucket of
+    /// this name holds.
+    pub fn foresee_refusal_of_transaction(
+        self,
+        name: &str,
+        bytes: u64,
+    ) -> Result<Option<Limit>, BackendError> {
+        let Holding { quota, count, versions } = self.read(find_bucket(name))?;
+        let used = count.sum_with(versions);
+        let growth = Growth::from(Usage { records: 0, bytes }) - used.into();
+        Ok(quota.and_then(|quota| quota.find_exceeded(used, growth)))
+    }
+
     /// For tests: counts all records anew. Returns the counts that apply has kept, and those that it should have.
     pub fn recount(self) -> Result<[BTreeMap<String, BucketCount>; 2], BackendError> {
         let _apply_waits = self.0.write_lock.lock();

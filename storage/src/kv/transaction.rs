@@ -9,6 +9,7 @@ use super::backend::{Backend, BackendError, Batch};
 use super::overlay;
 
 /// Collects a batch of writes, which its reads already include.
+#[derive(Clone)]
 pub struct Transaction<'a> {
     backend: &'a dyn Backend,
     writes: BTreeMap<Bytes, Option<Bytes>>,

@@ -1,16 +1,17 @@
 //! Checks whether a history is linearizable, by Wing and Gong's search ("Testing and Verifying Concurrent Objects", 1993)
 //! with Lowe's memoization ("Testing for linearizability", 2017): a configuration that was seen before is not searched again.
 //!
-//! Names are independent registers, so each is checked alone (linearizability is local: Herlihy and Wing, 1990).
+//! Names are independent registers, so each is checked alone (linearizability is local: Herlihy and Wing, 1990). Names that transactions
+//! connect are checked together, as one object on which a transaction is one step.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
-use crate::{Call, Condition, Name, Operation, Return, Value};
+use crate::{Call, Condition, Name, Operation, Return, Transaction, Value};
 
 /// Why a history is rejected.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum Rejection {
-    /// No order of the operations explains the answers.
+    /// No order of the operations explains the answers. Names that were checked together are joined by " and ".
     #[error("the operations on {0:?} have no linearization")]
     NotLinearizable(Name),
     /// Two puts returned the same version.
@@ -34,71 +35,110 @@ pub enum Rejection {
     Vacuous,
 }
 
-/// Maximum steps of the search for one name. Each step stores 16 bytes.
+/// Maximum steps of the search for one set of names. Each step stores 16 bytes.
 const MAX_STEPS: u64 = 10_000_000;
 
 /// Checks a history.
 pub fn check(history: &[Operation]) -> Result<(), Rejection> {
-    let ok = |outcome: &Return| !matches!(outcome, Return::Unknown | Return::Failed);
-    if !history.iter().any(|operation| ok(&operation.outcome)) {
-        return Err(Rejection::Vacuous);
-    }
-    let mut names: BTreeMap<&Name, Vec<&Operation>> = BTreeMap::new();
-    for operation in history {
-        names.entry(&operation.name).or_default().push(operation);
-    }
-    names.into_iter().try_for_each(|(name, operations)| check_name(name, operations))
+    check_with_transactions(history, &[])
 }
 
-fn check_name(name: &Name, operations: Vec<&Operation>) -> Result<(), Rejection> {
+/// Checks a history in which the operations of each transaction have to take effect at one instant, or not at all.
+pub fn check_with_transactions(history: &[Operation], transactions: &[Transaction]) -> Result<(), Rejection> {
+    let all = || history.iter().map(std::slice::from_ref).chain(transactions.iter().map(Vec::as_slice));
+    if all().flatten().all(|operation| matches!(operation.outcome, Return::Unknown | Return::Failed)) {
+        return Err(Rejection::Vacuous);
+    }
     let mut given = HashSet::new();
-    for operation in &operations {
-        if let Return::Written(version) = operation.outcome
-            && !given.insert(version)
+    for Operation { name, outcome, .. } in all().flatten() {
+        if let Return::Written(version) = *outcome
+            && !given.insert((name, version))
         {
             return Err(Rejection::VersionTwice { name: name.clone(), version });
         }
     }
-    // Operations that certainly did not happen, and reads without an answer, put no constraint on the order.
-    let matters = |operation: &&&Operation| match operation.outcome {
-        Return::Failed => false,
-        Return::Unknown => operation.call != Call::Get,
-        _ => true,
-    };
-    let mut operations: Vec<&Operation> = operations.iter().filter(matters).copied().collect();
-    // Operations are tried in the order of their answers, which is nearly the order in which they happened. Those without an
-    // answer are tried last, because most histories need few of them or none.
-    operations.sort_by_key(|operation| match operation.outcome {
-        Return::Unknown => (true, operation.called_at),
-        _ => (false, operation.returned_at),
-    });
-    let earlier_equivalents = earlier_equivalents(&operations);
-    let mut search = Search { operations, earlier_equivalents, seen: HashSet::new(), steps: 0 };
-    match search.run() {
-        Some(true) => Ok(()),
-        Some(false) => Err(Rejection::NotLinearizable(name.clone())),
-        None => Err(Rejection::TooLarge { name: name.clone(), steps: MAX_STEPS }),
+    let steps: Vec<Step<'_>> = all().filter_map(Step::of).collect();
+    connect_names(&steps).into_iter().try_for_each(|names| check_names(&names, &steps))
+}
+
+/// Operations that take effect at one instant.
+struct Step<'a> {
+    /// There is at least one. Either all have an answer, or none.
+    operations: Vec<&'a Operation>,
+    called_at: u64,
+    /// None if there was no answer.
+    returned_at: Option<u64>,
+}
+
+impl<'a> Step<'a> {
+    /// Operations that certainly did not happen, and reads without an answer, put no constraint on the order.
+    fn of(operations: &'a [Operation]) -> Option<Self> {
+        let matters = |operation: &&Operation| match operation.outcome {
+            Return::Failed => false,
+            Return::Unknown => operation.call != Call::Get,
+            _ => true,
+        };
+        let operations: Vec<&Operation> = operations.iter().filter(matters).collect();
+        let first = *operations.first()?;
+        let returned_at = (first.outcome != Return::Unknown).then_some(first.returned_at);
+        Some(Step { operations, called_at: first.called_at, returned_at })
     }
 }
 
-/// For each unanswered operation, the index of the last earlier operation that has the same observable effect. The search tries the later
-/// one only after it has used the earlier one: if only one of them happened, it may as well have been the earlier.
-fn earlier_equivalents(operations: &[&Operation]) -> Vec<Option<usize>> {
-    let kind = |operation: &Operation| match (&operation.call, &operation.outcome) {
-        (Call::Delete, Return::Unknown) => Some(None),
-        (Call::Put { value, condition }, Return::Unknown) if !is_read(operations, *value) => {
-            Some(Some(*condition))
-        }
-        _ => None,
-    };
-    let kinds: Vec<Option<Option<Condition>>> = operations.iter().map(|operation| kind(operation)).collect();
-    let before = |at: usize| kinds[..at].iter().rposition(|other| *other == kinds[at]);
-    (0..operations.len()).map(|at| kinds[at].and_then(|_| before(at))).collect()
+/// Divides the names into the smallest sets of which no step touches two.
+fn connect_names<'a>(steps: &[Step<'a>]) -> BTreeSet<BTreeSet<&'a str>> {
+    let mut sets: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for step in steps {
+        let mut joined: BTreeSet<&str> =
+            step.operations.iter().map(|operation| operation.name.as_str()).collect();
+        joined.extend(
+            step.operations.iter().filter_map(|operation| sets.get(operation.name.as_str())).flatten(),
+        );
+        sets.extend(joined.iter().map(|name| (*name, joined.clone())));
+    }
+    sets.into_values().collect()
 }
 
-fn is_read(operations: &[&Operation], wanted: Value) -> bool {
-    let reads = |outcome: &Return| matches!(outcome, Return::Found { value, .. } if *value == wanted);
-    operations.iter().any(|operation| reads(&operation.outcome))
+fn check_names(names: &BTreeSet<&str>, all: &[Step<'_>]) -> Result<(), Rejection> {
+    let mut steps: Vec<&Step<'_>> =
+        all.iter().filter(|step| names.contains(step.operations[0].name.as_str())).collect();
+    // Steps are tried in the order of their answers, which is nearly the order in which they happened. Those without an
+    // answer are tried last, because most histories need few of them or none.
+    steps.sort_by_key(|step| {
+        step.returned_at.map_or((true, step.called_at), |returned_at| (false, returned_at))
+    });
+    let names: Vec<&str> = names.iter().copied().collect();
+    let earlier_equivalents = earlier_equivalents(&steps);
+    let mut search = Search { names: &names, steps, earlier_equivalents, seen: HashSet::new(), tries: 0 };
+    match search.run() {
+        Some(true) => Ok(()),
+        Some(false) => Err(Rejection::NotLinearizable(names.join(" and "))),
+        None => Err(Rejection::TooLarge { name: names.join(" and "), steps: MAX_STEPS }),
+    }
+}
+
+/// For each unanswered step, the index of the last earlier step that has the same observable effect. The search tries the later
+/// one only after it has used the earlier one: if only one of them happened, it may as well have been the earlier.
+fn earlier_equivalents(steps: &[&Step<'_>]) -> Vec<Option<usize>> {
+    let operations = || steps.iter().flat_map(|step| &step.operations);
+    let found = |operation: &&Operation| match operation.outcome {
+        Return::Found { value, .. } => Some(value),
+        _ => None,
+    };
+    let read: HashSet<Value> = operations().filter_map(found).collect();
+    // Values that nobody has read cannot be told apart.
+    let observable = |operation: &&Operation| match operation.call {
+        Call::Put { value, .. } if read.contains(&value) => None,
+        Call::Put { condition, .. } => Some((operation.name.clone(), Call::Put { value: 0, condition })),
+        ref other => Some((operation.name.clone(), other.clone())),
+    };
+    let effect = |step: &&Step<'_>| match step.returned_at {
+        None => step.operations.iter().map(observable).collect(),
+        Some(_) => None,
+    };
+    let effects: Vec<Option<Vec<(Name, Call)>>> = steps.iter().map(effect).collect();
+    let before = |at: usize| effects[..at].iter().rposition(|other| *other == effects[at]);
+    (0..steps.len()).map(|at| effects[at].as_ref().and_then(|_| before(at))).collect()
 }
 
 /// The content of a register.
@@ -112,37 +152,37 @@ struct Register {
 }
 
 struct Search<'a> {
-    operations: Vec<&'a Operation>,
+    /// In the order of the registers.
+    names: &'a [&'a str],
+    steps: Vec<&'a Step<'a>>,
     earlier_equivalents: Vec<Option<usize>>,
     /// Hashes of the points that were reached: long enough that two never collide by chance.
     seen: HashSet<u128>,
-    steps: u64,
+    tries: u64,
 }
 
-/// A point of the search: the operations that are already linearized, and the resulting state of the register.
+/// A point of the search: the steps that are already linearized, and the resulting state of the registers.
 struct Point {
     done: Vec<u64>,
-    state: Register,
-    /// The next operation to try from here.
+    state: Vec<Register>,
+    /// The next step to try from here.
     next: usize,
 }
 
 impl Search<'_> {
     /// Whether there is a linearization; None if the search became too large.
     fn run(&mut self) -> Option<bool> {
-        let words = self.operations.len().div_ceil(64).max(1);
-        let start = Register { value: None, version: None, highest: 0 };
+        let words = self.steps.len().div_ceil(64).max(1);
+        let start = vec![Register { value: None, version: None, highest: 0 }; self.names.len()];
         let mut path = vec![Point { done: vec![0; words], state: start, next: 0 }];
         while let Some(point) = path.last_mut() {
-            self.steps += 1;
-            if self.steps > MAX_STEPS {
+            self.tries += 1;
+            if self.tries > MAX_STEPS {
                 return None;
             }
-            if is_complete(&self.operations, &point.done) {
-                return Some(true);
-            }
-            let horizon = earliest_return(&self.operations, &point.done);
-            match candidate(&self.operations, &self.earlier_equivalents, point, horizon) {
+            // Steps without an answer may never have happened.
+            let Some(horizon) = self.earliest_return(&point.done) else { return Some(true) };
+            match self.candidate(point, horizon) {
                 None => {
                     path.pop();
                 }
@@ -157,16 +197,51 @@ impl Search<'_> {
         }
         Some(false)
     }
+
+    /// The time of the earliest answer among the steps that are not linearized yet. A step called later than that cannot come next.
+    fn earliest_return(&self, done: &[u64]) -> Option<u64> {
+        let waiting = self.steps.iter().enumerate().filter(|(index, _)| !is_done(done, *index));
+        waiting.filter_map(|(_, step)| step.returned_at).min()
+    }
+
+    /// The next step that may follow at this point, and the state of the registers after it.
+    fn candidate(&self, point: &mut Point, horizon: u64) -> Option<(usize, Vec<Register>)> {
+        while let Some(step) = self.steps.get(point.next) {
+            let index = point.next;
+            point.next += 1;
+            if step.called_at <= horizon
+                && !is_done(&point.done, index)
+                && self.earlier_equivalents[index].is_none_or(|other| is_done(&point.done, other))
+                && let Some(state) = self.take_step(&point.state, step)
+            {
+                return Some((index, state));
+            }
+        }
+        None
+    }
+
+    fn take_step(&self, before: &[Register], step: &Step<'_>) -> Option<Vec<Register>> {
+        let mut after = before.to_vec();
+        for operation in &step.operations {
+            let place = self.names.iter().position(|name| *name == operation.name)?;
+            after[place] = apply(&before[place], operation)?;
+        }
+        Some(after)
+    }
 }
 
-fn fingerprint(done: &[u64], state: &Register) -> u128 {
+fn fingerprint(done: &[u64], registers: &[Register]) -> u128 {
     let mut hasher = blake3::Hasher::new();
-    for word in done.iter().chain(&[state.highest, u64::from(state.value.is_some())]) {
+    for word in done {
         hasher.update(&word.to_le_bytes());
     }
-    for number in [state.value, state.version] {
-        // `u64::MAX` stands for None: it is never a real version.
-        hasher.update(&number.unwrap_or(u64::MAX).to_le_bytes());
+    for state in registers {
+        for number in
+            [Some(state.highest), Some(u64::from(state.value.is_some())), state.value, state.version]
+        {
+            // `u64::MAX` stands for None: it is never a real version.
+            hasher.update(&number.unwrap_or(u64::MAX).to_le_bytes());
+        }
     }
     let mut first = [0; 16];
     hasher.finalize_xof().fill(&mut first);
@@ -177,41 +252,8 @@ fn is_done(done: &[u64], index: usize) -> bool {
     done[index / 64] & (1 << (index % 64)) != 0
 }
 
-/// Whether every answered operation is linearized. Those without an answer may never have happened.
-fn is_complete(operations: &[&Operation], done: &[u64]) -> bool {
-    operations.iter().enumerate().all(|(index, it)| it.outcome == Return::Unknown || is_done(done, index))
-}
-
-/// The time of the earliest answer among the operations that are not linearized yet. An operation called later than that cannot come next.
-fn earliest_return(operations: &[&Operation], done: &[u64]) -> u64 {
-    let waiting = operations.iter().enumerate().filter(|(index, _)| !is_done(done, *index));
-    let answered = waiting.filter(|(_, operation)| operation.outcome != Return::Unknown);
-    answered.map(|(_, operation)| operation.returned_at).min().unwrap_or(u64::MAX)
-}
-
-/// The next operation that may follow at this point, and the state of the register after it.
-fn candidate(
-    operations: &[&Operation],
-    earlier_equivalents: &[Option<usize>],
-    point: &mut Point,
-    horizon: u64,
-) -> Option<(usize, Register)> {
-    while let Some(operation) = operations.get(point.next) {
-        let index = point.next;
-        point.next += 1;
-        if operation.called_at <= horizon
-            && !is_done(&point.done, index)
-            && earlier_equivalents[index].is_none_or(|other| is_done(&point.done, other))
-            && let Some(state) = step(&point.state, operation)
-        {
-            return Some((index, state));
-        }
-    }
-    None
-}
-
 /// The state of the register after the operation; None if its answer contradicts the present state.
-fn step(state: &Register, operation: &Operation) -> Option<Register> {
+fn apply(state: &Register, operation: &Operation) -> Option<Register> {
     match (&operation.call, &operation.outcome) {
         (Call::Put { value, condition }, Return::Written(version)) => {
             let grows = *version > state.highest;
@@ -222,7 +264,13 @@ fn step(state: &Register, operation: &Operation) -> Option<Register> {
             let written = Register { value: Some(*value), version: None, highest: state.highest };
             condition_may_hold(state, *condition).then_some(written)
         }
-        (Call::Put { condition, .. }, Return::ConditionFailed) => {
+        (Call::Require(condition), Return::Committed | Return::Unknown) => {
+            condition_may_hold(state, *condition).then_some(*state)
+        }
+        (Call::Delete, Return::Committed) => {
+            state.value.map(|_| Register { value: None, version: None, ..*state })
+        }
+        (Call::Put { condition, .. } | Call::Require(condition), Return::ConditionFailed) => {
             condition_may_fail(state, *condition).then_some(*state)
         }
         (Call::Get, Return::Nothing) | (Call::Delete, Return::Nothing) => {

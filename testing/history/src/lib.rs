@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //! - `operation`: requests and their outcomes; [`check`]: whether a history is linearizable
-//! - [`perform`]: performs an operation with the client library; [`content`]: what clients write
+//! - [`perform`]: performs an operation or transaction with the client library; [`content`]: what clients write
 //! - [`progress`]: writes go on while a majority can store, and health says so when they do not
 //! - [`failed_sync`]: after which failed syncs a node may carry on
 //!
@@ -16,4 +16,4 @@ mod operation;
 pub mod perform;
 pub mod progress;
 
-pub use operation::{Call, Condition, Name, Operation, Return, Value};
+pub use operation::{Call, Condition, Name, Operation, Return, Transaction, Value};

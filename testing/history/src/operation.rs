@@ -20,9 +20,11 @@ pub enum Call {
     Get,
     /// Deletes the register's content.
     Delete,
+    /// Changes nothing, and fails its transaction unless the condition holds.
+    Require(Condition),
 }
 
-/// The condition of a put.
+/// The condition of a put, or of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Condition {
     /// The put always happens.
@@ -49,7 +51,9 @@ pub enum Return {
     Nothing,
     /// A delete removed this version.
     Removed(u64),
-    /// The condition of a put was not met.
+    /// A delete or condition was part of a transaction that succeeded.
+    Committed,
+    /// The condition of a put or transaction was not met.
     ConditionFailed,
     /// The request certainly had no effect.
     Failed,
@@ -71,3 +75,7 @@ pub struct Operation {
     /// When the answer arrived.
     pub returned_at: u64,
 }
+
+/// The operations of one transaction, on different names and with the same times. If it was refused, all have [failed](Return::Failed),
+/// except the one that caused it.
+pub type Transaction = Vec<Operation>;

@@ -1,6 +1,6 @@
-//! Performs one operation of a client, and translates its answer into what the client can know.
+//! Performs one operation or transaction of a client, and translates its answer into what the client can know.
 
-use gossamer_client::{Client, GetError, Kind, PutError, PutOptions, Stored};
+use gossamer_client::{Client, GetError, Kind, PutError, PutOptions, Silent, Stored, TransactionError};
 
 use crate::{Call, Condition, Return, Value, content};
 
@@ -12,6 +12,10 @@ pub trait Record {
     fn is_full(&self) -> bool;
     /// Whether the cluster may have replaced its token before the clients were given the new one.
     fn is_token_stale(&self) -> bool {
+        false
+    }
+    /// Whether the cluster may be at a level without transactions.
+    fn may_lack_transactions(&self) -> bool {
         false
     }
     /// Notes a violation.
@@ -27,6 +31,47 @@ pub async fn perform<R: Record>(client: &Client, record: &R, name: &str, call: &
             Ok(version) => Return::Removed(version),
             Err(error) => failed(record, error.kind(), &error),
         },
+        Call::Require(_) => transact(client, record, &[(name, call.clone())]).await.remove(0),
+    }
+}
+
+/// Performs puts, deletes and conditions as one transaction; returns what the client knows of the outcome of each.
+pub async fn transact<R: Record>(client: &Client, record: &R, parts: &[(&str, Call)]) -> Vec<Return> {
+    let mut transaction = client.transaction();
+    for (name, call) in parts {
+        match *call {
+            Call::Put { value, condition } => transaction.put_bytes(
+                name,
+                content::of(value),
+                PutOptions { condition: convert(condition), attributes: None },
+            ),
+            Call::Delete => transaction.delete(name, None),
+            Call::Require(condition) => {
+                transaction.require(name, convert(condition).expect("it requires something"))
+            }
+            Call::Get => unreachable!("a transaction reads nothing"),
+        };
+    }
+    let result = transaction.commit(&Silent).await;
+    result.iter().flat_map(|committed| &committed.stored).for_each(|stored| record.stored(stored));
+    let outcome = |(name, call): &(&str, Call)| match (&result, call) {
+        (Ok(committed), Call::Put { .. }) => Return::Written(committed.version),
+        (Ok(_), _) => Return::Committed,
+        (Err(TransactionError::Condition { name: cause, .. }), _) if cause != name => Return::Failed,
+        (Err(TransactionError::Condition { .. }), Call::Delete) => Return::Nothing,
+        (Err(TransactionError::Condition { .. }), _) => Return::ConditionFailed,
+        (Err(TransactionError::NoSpace { .. }), _) if record.is_full() => Return::Failed,
+        (Err(TransactionError::Unsupported { .. }), _) if record.may_lack_transactions() => Return::Failed,
+        (Err(error), _) => failed(record, error.kind(), error),
+    };
+    parts.iter().map(outcome).collect()
+}
+
+fn convert(condition: Condition) -> Option<gossamer_client::Condition> {
+    match condition {
+        Condition::None => None,
+        Condition::IfAbsent => Some(gossamer_client::Condition::IfAbsent),
+        Condition::IfVersion(version) => Some(gossamer_client::Condition::IfVersion(version)),
     }
 }
 
@@ -37,12 +82,7 @@ async fn put<R: Record>(
     value: Value,
     condition: Condition,
 ) -> Return {
-    let condition = match condition {
-        Condition::None => None,
-        Condition::IfAbsent => Some(gossamer_client::Condition::IfAbsent),
-        Condition::IfVersion(version) => Some(gossamer_client::Condition::IfVersion(version)),
-    };
-    let options = PutOptions { condition, ..PutOptions::default() };
+    let options = PutOptions { condition: convert(condition), ..PutOptions::default() };
     match client.put_bytes(name, content::of(value), options).await {
         Ok(stored) => {
             record.stored(&stored);

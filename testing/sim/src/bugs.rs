@@ -17,6 +17,7 @@ fn symptom(bug: KnownBug) -> &'static str {
     match bug {
         KnownBug::AcknowledgedBeforeSync => "have it on disk",
         KnownBug::BarrierBeforeClaim => "have no linearization",
+        KnownBug::TransactionAppliedInPart => "files/set/c\" have no linearization",
         KnownBug::SealedUnderAnotherMembership => "was sealed under",
         KnownBug::CollectedUnderUncommitted => "was sealed at Collect",
         KnownBug::IdUsedTwice => "have the node id",
@@ -58,6 +59,7 @@ fn last_found_by(bug: KnownBug) -> u64 {
         KnownBug::ConfirmedOnFailedDisk => 21,
         KnownBug::WriteOfEndedSession | KnownBug::TwoLeaseOwners => 2,
         KnownBug::CopyInheritsOwner => 10,
+        KnownBug::TransactionAppliedInPart => 9,
         KnownBug::PinKeepsPendingDrop => 0,
         KnownBug::ConfirmedBeforeApplied => 1,
         KnownBug::ConfirmedUnderAnotherPlacement => 2,

@@ -16,6 +16,7 @@ use crate::faults::members::Removals;
 use crate::ledger::Ledger;
 use crate::mounts;
 use crate::setup::Setup;
+use crate::transactions::Transactor;
 use crate::workload::{NAMES, Phase, RunState, perform};
 use crate::{snapshots, spread, takeover};
 
@@ -75,6 +76,9 @@ pub async fn judge(
     while state.working.get() > 0 || !removals.is_empty() {
         ensure!(Instant::now() < until, "{} clients are stuck", state.working.get());
         tokio::time::sleep(POLL_INTERVAL).await;
+    }
+    if setup.has_transactions {
+        Transactor::new(client.clone(), state.clone(), setup).check().await?;
     }
     wait_until_equal(&client, setup.nodes + setup.spares, until).await?;
     if setup.spread.is_some() || setup.arbiter {

@@ -287,6 +287,9 @@ impl LedgerState {
                 self.note_violation(what);
             }
             None => {
+                let unpacked = self.model.unpack_transaction(entry, results);
+                let (entry, results) =
+                    unpacked.as_ref().map_or((entry, results), |(entry, results)| (entry, results));
                 self.partner.follow(entry, results, &self.counter);
                 if !self.expects_recovery {
                     self.judge(entry, results);
@@ -338,8 +341,12 @@ impl LedgerState {
             self.note_violation(violation);
         }
         let done_now = matches!(result, Applied::Written { version, .. } if *version == at.index);
-        if let (Some(operation), Applied::Written { version, .. } | Applied::Removed { version }) =
-            (&command.operation, result)
+        if let (
+            Some(operation),
+            Applied::Written { version, .. }
+            | Applied::Removed { version }
+            | Applied::Transacted { version, .. },
+        ) = (&command.operation, result)
         {
             let key = (operation.session.clone(), operation.sequence);
             let first = *self.versions.entry(key).or_insert(*version);
@@ -351,6 +358,7 @@ impl LedgerState {
         }
         match (&command.kind, result) {
             (Some(Kind::Commit(commit)), _) if done_now => self.judge_commit(at, commit),
+            (_, Applied::Transacted { .. }) => self.counter.happened("transaction applied"),
             (Some(Kind::Admit(admit)), Applied::Admitted { node }) => self.judge_id(*node, &admit.storage_id),
             (Some(Kind::Collect(collect)), Applied::Collected) if collect.number > self.collect_number => {
                 self.counter.happened("collect applied");
@@ -363,7 +371,7 @@ impl LedgerState {
     fn judge_commit(&mut self, at: Position, commit: &v1::Commit) {
         // Under a placement, no node need hold the whole file.
         if commit.placed_under == 0 {
-            self.chunks.insert(at.index, Hash::list(&commit.chunks).unwrap_or_default());
+            self.chunks.entry(at.index).or_default().extend(Hash::list(&commit.chunks).unwrap_or_default());
         }
         if self.chunks.len() > REMEMBERED_COMMITS {
             self.chunks.pop_first();

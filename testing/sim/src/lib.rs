@@ -6,7 +6,7 @@
 //! # Layout
 //! - [`run`]: one seed, from the founding to the verdict; [`setup`]: what the seed decides beforehand
 //! - [`world`]: the network, clock and randomness of a simulated machine; [`host`]: the services on such machines
-//! - [`workload`]: what clients do; [`mounts`]: clients with leases; [`faults`]: what breaks
+//! - [`workload`]: what clients do; [`mounts`]: clients with leases; [`transactions`]: clients with those; [`faults`]: what breaks
 //! - [`ledger`], [`leases`], [`durable`]: what must hold at every step; [`coverage`]: which rare events happened
 //! - [`heal`]: what must hold once all faults are over; [`snapshots`]: what each snapshot must show then
 //! - the crate `history`: the answers that clients got, and whether that is linearizable
@@ -50,6 +50,7 @@ pub mod snapshots;
 pub mod spread;
 pub mod takeover;
 pub mod topics;
+pub mod transactions;
 pub mod tree;
 pub mod workload;
 pub mod world;

@@ -31,6 +31,7 @@ use crate::panics;
 use crate::setup::{CLIENT_HOSTS, CLIENTS, Setup};
 use crate::snapshots;
 use crate::takeover;
+use crate::transactions::Transactor;
 use crate::workload::{Phase, RunState, Worker};
 use crate::world::{self, Connections};
 
@@ -70,6 +71,7 @@ pub fn seed(seed: u64, set_time: &mut dyn FnMut(Duration)) -> Result<Outcome> {
     let setup = Setup::draw(&mut random)
         .with_placement(seed)
         .with_mounts_for(seed)
+        .with_transactions_for(seed)
         .with_size_for(seed)
         .with_level_for(seed)
         .with_two_machines_for(seed);
@@ -150,8 +152,13 @@ fn clients(
         let administering = (at == 1).then(|| SmallRng::from_rng(random));
         let mount =
             setup.has_mounts.then(|| (Cable::plug(&host, random.random()), SmallRng::from_rng(random)));
+        let transacting = setup.has_transactions.then(|| SmallRng::from_rng(random));
         sim.client(host, async move {
             let mut work = tokio::task::JoinSet::new();
+            if let Some(random) = transacting {
+                let client = client(&world, &setup, at, setup.patience[at])?;
+                work.spawn_local(Transactor::new(client, state.clone(), &setup).run(random));
+            }
             if let Some(((cable, world), random)) = mount {
                 let client = client(&world, &setup, at, setup.patience[at])?;
                 work.spawn_local(Mount { number: at, client, cable, state: state.clone(), random }.run());

@@ -47,6 +47,8 @@ pub struct Setup {
     pub older: bool,
     /// Whether two mounts compete for a lease.
     pub has_mounts: bool,
+    /// Whether two further clients use transactions.
+    pub has_transactions: bool,
     /// Whether nodes keep their large chunks on further disks.
     pub chunk_disks: bool,
     /// Whether the cluster begins with `copies 2`. The number is the seed of its administrator.
@@ -87,6 +89,7 @@ impl Setup {
             highest: [RELEASED_LEVEL, level::HIGHEST][copy.random_range(0..=1_u32) as usize],
             older: copy.random(),
             has_mounts: false,
+            has_transactions: false,
             chunk_disks: copy.random(),
             spread: None,
             arbiter: false,
@@ -167,6 +170,15 @@ impl Setup {
     pub fn with_mounts_for(self, seed: u64) -> Self {
         if seed % 8 == 2 {
             Setup { has_mounts: true, highest: level::HIGHEST, older: false, ..self }
+        } else {
+            self
+        }
+    }
+
+    /// Gives a quarter of the seeds transactions and the highest level. Nothing is drawn for that, so the other seeds stay as they are.
+    pub fn with_transactions_for(self, seed: u64) -> Self {
+        if matches!(seed % 16, 6 | 9 | 12 | 13) {
+            Setup { has_transactions: true, highest: level::HIGHEST, older: false, ..self }
         } else {
             self
         }

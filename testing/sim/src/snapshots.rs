@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 use bytes::Bytes;
 use gossamer_client::history::SetBucket;
 use gossamer_client::{AskError, Client};
-use gossamer_cluster_node::storage::catalogue::Applied;
+use gossamer_cluster_node::storage::catalogue::{Applied, Entry, Payload};
 use gossamer_proto::hash::Hash;
 use gossamer_proto::history::DAY_MS;
 use gossamer_proto::limits::LIST_PAGE;
@@ -87,6 +87,26 @@ impl Model {
                 self.snapshots.entry(moment.snapshot).or_insert_with(|| self.files.clone());
             }
         }
+    }
+
+    /// If an entry has applied a transaction, returns it with each change as a further command, which has the result that it would have
+    /// had alone.
+    pub fn unpack_transaction(&self, entry: &Entry, results: &[Applied]) -> Option<(Entry, Vec<Applied>)> {
+        let (Payload::Batch(batch), &[Applied::Transacted { version, modified_ms, .. }]) =
+            (&entry.payload, results)
+        else {
+            return None;
+        };
+        let changes = batch.commands.first().filter(|_| version == entry.at.index)?.changes();
+        let result_alone = |change: &v1::Command| match &change.kind {
+            Some(Kind::Remove(remove)) => {
+                Applied::Removed { version: self.files.get(&remove.name).map_or(0, |file| file.0) }
+            }
+            _ => Applied::Written { version, modified_ms },
+        };
+        let results = results.iter().cloned().chain(changes.iter().map(result_alone)).collect();
+        let batch = v1::Batch { commands: [&batch.commands[..], changes].concat(), ..batch.clone() };
+        Some((Entry { at: entry.at, payload: Payload::Batch(batch) }, results))
     }
 
     /// Returns what each existing snapshot has to show.

@@ -49,6 +49,8 @@ pub struct RunState {
     full_until: Cell<Duration>,
     /// What the mounts know.
     pub mounts: crate::mounts::Observed,
+    /// What the clients with transactions have done.
+    pub transactions: crate::transactions::History,
     /// What the judge wants done to the machines, before the next step.
     pub orders: RefCell<Vec<crate::takeover::Order>>,
     /// Counts events for the coverage.
@@ -76,6 +78,7 @@ impl RunState {
             counter,
             violations: RefCell::default(),
             mounts: Default::default(),
+            transactions: Default::default(),
             orders: RefCell::default(),
             moment: Cell::new(0),
             value: Cell::new(0),
@@ -97,7 +100,8 @@ impl RunState {
         self.full.set(now < self.full_until.get());
     }
 
-    fn moment(&self) -> u64 {
+    /// Advances the logical clock, and returns its time.
+    pub fn moment(&self) -> u64 {
         self.moment.set(self.moment.get() + 1);
         self.moment.get()
     }
@@ -170,7 +174,7 @@ impl Worker {
                     }
                 }
                 // A failed put is not repeated: its value must never be seen, and writing it again would hide such a violation.
-                Return::Failed | Return::ConditionFailed => {}
+                Return::Failed | Return::ConditionFailed | Return::Committed => {}
             }
             let pause = Duration::from_millis(self.random.random_range(1..self.pause_ms));
             tokio::time::sleep(pause).await;

@@ -136,6 +136,9 @@ pub const MIRRORED_PROPERTIES: u32 = 5;
 /// The first level at which a node can be a far replica (ADR 134).
 pub const FAR_REPLICAS: u32 = 5;
 
+/// The first level at which there are [transactions](crate::transaction).
+pub const TRANSACTIONS: u32 = 5;
+
 /// What is new in a level, and the rules that are valid in it.
 #[derive(Debug)]
 pub struct Level {
@@ -408,11 +411,16 @@ pub const LEVELS: &[Level] = &[
             ("Command", &[400]),
             ("Commit", &[400]),
             ("SetPartner", &[1, 2]),
+            // Transactions.
+            ("Command", &[470]),
+            ("FolderCondition", &[1, 2]),
+            ("NameCondition", &[1, 2]),
+            ("Transaction", &[1, 2, 3]),
             // Status and alerts.
             ("Application", &[360, 361]),
             ("BackupChange", &[360]),
         ],
-        outcomes: &[],
+        outcomes: &[15, 51],
         rows: b"",
         rules: Rules { settings: setting::Rules { level: 5, ..SECOND_RULES.settings }, ..SECOND_RULES },
     },

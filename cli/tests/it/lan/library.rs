@@ -5,6 +5,8 @@
 mod conditional_writes;
 #[path = "../../../../client/examples/put_and_get.rs"]
 mod put_and_get;
+#[path = "../../../../client/examples/transactions.rs"]
+mod transactions;
 #[path = "../../../../client/examples/watch.rs"]
 mod watch;
 
@@ -37,6 +39,7 @@ fn programs() {
     match env::var("GOSSAMER_EXAMPLE").as_deref() {
         Ok("put_and_get") => return put_and_get::main().unwrap(),
         Ok("conditional_writes") => return conditional_writes::main().unwrap(),
+        Ok("transactions") => return transactions::main().unwrap(),
         Ok("watch") => return watch::main().unwrap(),
         Ok(_) => return connect().unwrap(),
         Err(_) => {}
@@ -84,4 +87,6 @@ fn programs() {
     lab.call(&["kill", "h1"]);
     prints("h4", "conditional_writes", token, &[], "counted to 2");
     watched("replaced examples/counter");
+    prints("h4", "transactions", token, &[], "both accounts have version");
+    watched("created examples/accounts/ben");
 }

@@ -100,9 +100,14 @@ pub(super) async fn make_way(lead: &Lead, task: &task::Kind, term: u64) {
         linked = listing.await.unwrap_or_default();
     }
     for name in names.into_iter().flatten().chain(&linked) {
-        if let Some(obstacle) = lead.node.catalogue.mounts().excluding(own, name) {
-            Box::pin(contend(lead, vec![obstacle], term)).await;
-        }
+        make_way_to(lead, own, name, term).await;
+    }
+}
+
+/// The same for one name. `own` is the sender's session, or 0.
+pub(super) async fn make_way_to(lead: &Lead, own: u64, name: &str, term: u64) {
+    if let Some(obstacle) = lead.node.catalogue.mounts().excluding(own, name) {
+        Box::pin(contend(lead, vec![obstacle], term)).await;
     }
 }
 

@@ -8,7 +8,8 @@ use super::quota::{self, Charge};
 use super::receipt::{self, Verdict};
 use super::{
     CommandContext, admit, alerts, authorities, backup, change_token, client_key, collect, commit, copy_file,
-    expire, history, login, mount, put, remove, retire, set_placement, set_setting, subscription, user,
+    expire, history, login, mount, put, remove, retire, set_placement, set_setting, subscription,
+    transaction, user,
 };
 use crate::catalogue::applied::Applied;
 use crate::catalogue::rows::operation;
@@ -37,6 +38,21 @@ pub(super) fn apply(
     if operation.known_index < draft.head.globals.floor {
         return Ok(Applied::TooOld);
     }
+    let outcome = match &command.kind {
+        Some(Kind::Transaction(transaction)) => transaction::apply(draft, context, transaction, verified)?,
+        _ => judge_and_execute(draft, context, command, verified)?,
+    };
+    remember(draft, operation, &outcome);
+    Ok(outcome)
+}
+
+/// Executes the command of a client, or one change of its transaction, unless rights, a move or a mount forbid it.
+pub(super) fn judge_and_execute(
+    draft: &mut Draft<'_>,
+    context: CommandContext,
+    command: &v1::Command,
+    verified: bool,
+) -> Result<Applied, BackendError> {
     if command.kind.as_ref().is_some_and(|kind| !draft.allows(context.by, kind)) {
         return Ok(Applied::Denied);
     }
@@ -51,7 +67,6 @@ pub(super) fn apply(
     if let Some(folder) = command.left_folder().filter(|_| outcome.has_changed_file()) {
         mount::folders::keep(draft, context, folder)?;
     }
-    remember(draft, operation, &outcome);
     Ok(outcome)
 }
 
@@ -113,7 +128,11 @@ fn execute_for_all_names(
     let rest = quota::weigh_repetitions(draft, &repetitions)?;
     let is_reserved = command.operation.as_ref().is_some_and(|it| it.is_reserved && it.mount != 0)
         && matches!(command.kind, Some(Kind::Put(_) | Kind::Commit(_)));
-    let charge = if is_reserved { Charge::Reserved(rest) } else { Charge::With(rest) };
+    let charge = match context.charge {
+        Charge::Waived => Charge::Waived,
+        _ if is_reserved => Charge::Reserved(rest),
+        _ => Charge::With(rest),
+    };
     let outcome = execute(draft, CommandContext { charge, ..context }, command, verified)?;
     if outcome.has_changed_file() {
         let context = CommandContext { charge: Charge::Waived, ..context };
@@ -165,6 +184,6 @@ fn execute(
         Some(Kind::Mark(_)) => Ok(Applied::Marked { index: context.at.index }),
         Some(Kind::Collect(collect)) => Ok(collect::apply(draft, collect)),
         Some(Kind::Expire(expire)) => expire::apply(draft, context, expire),
-        Some(Kind::Put(_)) | None => Ok(Applied::Invalid),
+        Some(Kind::Put(_) | Kind::Transaction(_)) | None => Ok(Applied::Invalid),
     }
 }

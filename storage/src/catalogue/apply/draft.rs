@@ -97,12 +97,14 @@ impl Head {
 }
 
 /// The row of a bucket as it was read, and as it will be written.
+#[derive(Clone)]
 struct BucketDraft {
     written: v1::BucketHistory,
     changed: v1::BucketHistory,
 }
 
 /// A transaction that updates digest and head along with its rows.
+#[derive(Clone)]
 pub(super) struct Draft<'a> {
     pub(super) txn: Transaction<'a>,
     pub(super) chunks: &'a dyn LockedIndex,

@@ -22,7 +22,7 @@ use crate::kv::backend::{BackendError, after, prefix_end};
 use crate::kv::transaction::Transaction;
 
 /// What the entry being applied does to folders.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Stamping {
     /// The stamp of this entry. None if the level has no stamps.
     now: Option<v1::FolderTime>,

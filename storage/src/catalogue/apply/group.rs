@@ -28,7 +28,7 @@ const GROUP_BYTES: usize = 1 << 20;
 /// A batch ends after the entry that brings it to this many writes to further names of files. One entry can have a thousand.
 const GROUP_REPETITIONS: usize = 256;
 
-/// Inline files whose bytes match their hash: index of the entry, and position in it.
+/// Commands whose inline files match their hashes: index of the entry, and position in it.
 type VerifiedPuts = BTreeSet<(u64, u32)>;
 
 impl Catalogue {
@@ -87,25 +87,29 @@ impl Catalogue {
         Ok(results)
     }
 
-    /// Returns which inline files of the group are within the size limit and match their hash, and the bytes of these files.
+    /// Returns the commands of the group whose inline files are within the size limit and match their hashes, and the bytes of these files.
     fn inline(&self, group: &[Entry]) -> (VerifiedPuts, Vec<(Hash, Bytes)>) {
         let (mut verified, mut chunks) = (VerifiedPuts::new(), Vec::new());
         let inline_bytes = level::rules(self.level()).inline_bytes;
         for entry in self.unapplied(group) {
             let Payload::Batch(batch) = &entry.payload else { continue };
             for (ordinal, command) in (0u32..).zip(&batch.commands) {
-                let Some(Kind::Put(put)) = &command.kind else {
-                    let tree = command.inline_chunk().filter(|tree| tree.len() <= inline_bytes);
-                    chunks.extend(tree.map(|tree| (Hash::of(tree), tree.clone())));
-                    continue;
-                };
-                let hash = Hash::of(&put.data);
-                if put.data.len() > inline_bytes || hash.as_bytes()[..] != put.blake3 {
-                    continue;
+                let mut is_verified = true;
+                for change in command.changes() {
+                    let Some(Kind::Put(put)) = &change.kind else {
+                        let trees = change.inline_chunks().filter(|tree| tree.len() <= inline_bytes);
+                        chunks.extend(trees.map(|tree| (Hash::of(tree), tree.clone())));
+                        continue;
+                    };
+                    let hash = Hash::of(&put.data);
+                    if put.data.len() > inline_bytes || hash.as_bytes()[..] != put.blake3 {
+                        is_verified = false;
+                    } else if !put.data.is_empty() {
+                        chunks.push((hash, put.data.clone()));
+                    }
                 }
-                verified.insert((entry.at.index, ordinal));
-                if !put.data.is_empty() {
-                    chunks.push((hash, put.data.clone()));
+                if is_verified {
+                    verified.insert((entry.at.index, ordinal));
                 }
             }
         }

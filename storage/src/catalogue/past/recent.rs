@@ -21,6 +21,7 @@ const MAX_BYTES: usize = 16 << 20;
 const COLLECTS: u64 = 2;
 
 /// The chunks of a record that has ended.
+#[derive(Clone)]
 pub(in super::super) struct Ended {
     name: String,
     /// Its own, and those of the predecessors whose references it shares. It has all their chunks.

@@ -148,7 +148,7 @@ impl Model {
                 unreachable!("no random entry has these")
             }
             Kind::ChangeLogin(_) => unreachable!("logins have tests of their own"),
-            Kind::SetPartner(_) => unreachable!("no random entry has this"),
+            Kind::SetPartner(_) | Kind::Transaction(_) => unreachable!("no random entry has this"),
             // Hooks and mirrors have tests of their own.
             Kind::Subscribe(_) | Kind::Unsubscribe(_) | Kind::NoteProgress(_) => {
                 unreachable!("no random entry has these")

@@ -86,7 +86,7 @@ impl Worker {
             match operation::perform(&self.client, &self.journal, &name, call, interrupt).await {
                 Return::Written(version) | Return::Found { version, .. } => seen = Some(version),
                 Return::Removed(_) | Return::Nothing => seen = None,
-                Return::ConditionFailed | Return::Failed | Return::Unknown => {}
+                Return::Committed | Return::ConditionFailed | Return::Failed | Return::Unknown => {}
             }
             let pause = self.random.random_range(1..MAX_PAUSE_MS);
             tokio::time::sleep(Duration::from_millis(pause)).await;

@@ -24,9 +24,10 @@ const STEP_BYTES: usize = 4 << 20;
 const SCAN_ROWS: usize = 256;
 
 /// The counts that a group of entries has read, by bucket.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(in super::super) struct Counts(BTreeMap<String, CountDraft>);
 
+#[derive(Clone)]
 struct CountDraft {
     written: BucketCount,
     changed: BucketCount,

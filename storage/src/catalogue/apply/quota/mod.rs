@@ -169,20 +169,30 @@ pub(super) fn weigh_repetitions(
 ) -> Result<Growth, BackendError> {
     let mut growth = Growth::default();
     for repetition in repetitions {
-        let (name, size) = match &repetition.kind {
-            Some(Kind::Put(put)) => {
-                let patch = put.revision.as_ref().filter(|it| it.kind() == RevisionKind::Patch);
-                (&put.name, patch.map_or(put.data.len() as u64, |patch| patch.size))
-            }
-            Some(Kind::Commit(commit)) => (&commit.name, commit.size),
-            _ => continue,
-        };
-        if draft.head.quotas.contains_key(find_bucket(name)) {
-            let old = overwrite::find(draft, name)?;
-            growth = growth + weigh_write(draft, name, old.as_ref(), size)?;
-        }
+        growth = growth + weigh_change(draft, repetition)?;
     }
     Ok(growth)
+}
+
+/// Returns what a put, commit or removal adds under its own name.
+pub(super) fn weigh_change(draft: &mut Draft<'_>, change: &v1::Command) -> Result<Growth, BackendError> {
+    let (name, size) = match &change.kind {
+        Some(Kind::Put(put)) => {
+            let patch = put.revision.as_ref().filter(|it| it.kind() == RevisionKind::Patch);
+            (&put.name, Some(patch.map_or(put.data.len() as u64, |patch| patch.size)))
+        }
+        Some(Kind::Commit(commit)) => (&commit.name, Some(commit.size)),
+        Some(Kind::Remove(remove)) => (&remove.name, None),
+        _ => return Ok(Growth::default()),
+    };
+    if !draft.head.quotas.contains_key(find_bucket(name)) {
+        return Ok(Growth::default());
+    }
+    let old = overwrite::find(draft, name)?;
+    match size {
+        Some(size) => weigh_write(draft, name, old.as_ref(), size),
+        None => weigh_end(draft, name, old.as_ref()),
+    }
 }
 
 fn weigh_record(name: &str, size: u64) -> Growth {

@@ -14,6 +14,7 @@ mod quotas;
 mod reservations;
 mod saves;
 mod schedules;
+mod transactions;
 mod undo;
 
 use std::sync::Arc;

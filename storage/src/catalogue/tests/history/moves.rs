@@ -23,8 +23,11 @@ struct Scene {
 
 impl Scene {
     fn new() -> Self {
-        let mut store =
-            Store::raised(v1::Raise { level: level::STEPPED_MOVES, members: Vec::new(), founding: true });
+        Scene::at_level(level::STEPPED_MOVES)
+    }
+
+    fn at_level(level: u32) -> Self {
+        let mut store = Store::raised(v1::Raise { level, members: Vec::new(), founding: true });
         let puts =
             (0..FILES).map(|number| own(Kind::Put(put(&file_in(FROM, number), &number.to_le_bytes()))));
         store.batch(puts.collect());
@@ -335,4 +338,29 @@ fn hard_links_stay_linked() {
     scene.finish();
     assert!(scene.store.apply(MEMBER, write).has_changed_file());
     assert_eq!(check(&scene.store), [["try/stays".to_owned(), file_in(TO, 0), format!("{TO}last")]]);
+}
+
+/// Neither a change nor a condition sees half of a move.
+#[test]
+fn transactions_wait_for_the_end() {
+    use super::transactions::{Parts, of_changes};
+    let mut scene = Scene::at_level(level::TRANSACTIONS);
+    scene.step_into_the_middle();
+    let beside = || of_changes([Kind::Put(put("try/beside", b""))]);
+    let waiting = [
+        of_changes([Kind::Put(put("try/beside", b"")), remove(&file_in(TO, 0))]),
+        beside().with_version(&file_in(FROM, 0), None),
+        beside().with_folder("try/parent/", &[]),
+    ];
+    for transaction in &waiting {
+        let cause = match scene.store.apply(MEMBER, Kind::Transaction(transaction.clone())) {
+            Applied::PartRefused(part) => part.cause,
+            other => other,
+        };
+        assert!(matches!(cause, Applied::AwaitsMove { .. }), "{cause:?}");
+        assert_eq!(scene.store.record("try/beside").version, 0);
+    }
+    scene.finish();
+    let [first, ..] = waiting;
+    assert!(matches!(scene.store.apply(MEMBER, Kind::Transaction(first)), Applied::Transacted { .. }));
 }
