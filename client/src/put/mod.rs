@@ -1,12 +1,14 @@
 //! Stores files. A file of up to 64 KiB goes through the queue (`inline`), where concurrent puts `combine` their requests. The chunks of
 //! a larger one go directly to the leader (`upload`, in `window`s, each `send` over HTTP). The client makes the leader `keep` them
 //! until a `commit` turns them into the file. A file can also be `joined` from chunks that the cluster has already. A mount
-//! can `revise` some chunks of a file. A transaction has its puts in `staging` until it commits them together.
+//! can `revise` some chunks of a file. A transaction has its puts in `staging` until it commits them together,
+//! and `inline_room` for some of them.
 
 mod combine;
 mod commit;
 mod error;
 mod inline;
+mod inline_room;
 mod joined;
 mod keep;
 mod revise;

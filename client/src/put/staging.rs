@@ -8,9 +8,10 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use gossamer_proto::chunk_list::content_chunks;
 use gossamer_proto::hash::Hash;
-use gossamer_proto::limits::{FILE_BYTES, HASHES_INLINE, INLINE_BYTES};
+use gossamer_proto::limits::{FILE_BYTES, HASHES_INLINE};
 use gossamer_proto::v1::{self, Missing, Written, command::Kind};
 
+use super::inline_room::InlineRoom;
 use super::keep::ArrivedChunks;
 use super::upload::Upload;
 use super::window::{Chunk, Content};
@@ -25,8 +26,7 @@ pub(crate) struct Staging<'a> {
     upload_id: Bytes,
     /// The sum of the lengths that the sources have announced.
     announced_bytes: u64,
-    /// Bytes of small files for which the request still has room. Further ones are uploaded.
-    inline_room: usize,
+    inline_room: InlineRoom,
     /// Of all uploads, so that the first ones are not freed during the last.
     arrived: ArrivedChunks,
     uploads: Vec<Uploaded<'a>>,
@@ -41,11 +41,12 @@ struct Uploaded<'a> {
 }
 
 impl<'a> Staging<'a> {
-    pub(crate) fn new(upload_id: Bytes, announced_bytes: u64, inline_room: usize) -> Self {
+    /// `lengths` are those of the sources, and `free_bytes` is what the request has left beside the outlines.
+    pub(crate) fn new(upload_id: Bytes, lengths: &[Option<u64>], free_bytes: usize) -> Self {
         Staging {
             upload_id,
-            announced_bytes,
-            inline_room,
+            announced_bytes: lengths.iter().flatten().sum(),
+            inline_room: InlineRoom::new(free_bytes, lengths),
             arrived: ArrivedChunks::new(),
             uploads: Vec::new(),
         }
@@ -58,11 +59,10 @@ impl<'a> Staging<'a> {
         source: &'a mut dyn Source,
     ) -> Result<(Kind, Stored), PutError> {
         let first = source.next().await.map_err(|error| put.unreadable(error))?;
-        if first.len() > INLINE_BYTES.min(self.inline_room) {
+        if !self.inline_room.take(source.length(), first.len()) {
             return Box::pin(self.upload(put, source, first)).await;
         }
         source.check().await.map_err(|error| put.unreadable(error))?;
-        self.inline_room -= first.len();
         let stored = put.stored(&Written::default(), first.len() as u64, Hash::of(&first));
         put.progress.moved(stored.size);
         let change = v1::PutSmall {

@@ -36,14 +36,14 @@ impl Transaction<'_> {
                 .push(v1::Command { operation: None, kind: Some(Kind::Commit(put.outline(*length))) });
         }
         transaction.check(&level::newest().names)?;
-        let inline_room = measure_room(&transaction)?;
+        let free_bytes = measure_room(&transaction)?;
         let first_name = transaction.names().chain(transaction.read_names()).next();
         let bucket = format!("{}/", bucket_of(first_name.unwrap_or_default()));
         check_level(client).await?;
 
         progress.total(lengths.iter().copied().sum());
         let upload_id = Bytes::copy_from_slice(&client.0.world.random.id());
-        let mut staging = Staging::new(upload_id.clone(), lengths.iter().flatten().sum(), inline_room);
+        let mut staging = Staging::new(upload_id.clone(), &lengths, free_bytes);
         let mut stored: Vec<Stored> = Vec::with_capacity(puts.len());
         for ((put, source), change) in
             puts.iter().zip(&mut sources).zip(&mut transaction.changes[first_put..])

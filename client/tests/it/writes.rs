@@ -217,6 +217,40 @@ async fn doubt() {
     assert_eq!(error.kind(), Kind::Unknown, "{error}");
 }
 
+/// A transaction sends the lost chunks of each of its files again, and keeps its operation while an attempt is in doubt.
+#[tokio::test(flavor = "multi_thread")]
+async fn transactions_are_repeated_safely() {
+    let fake = Fake::start().await;
+    let commit = |fault, has_stream: bool| {
+        let client = fake.client();
+        fake.state().operations.clear();
+        fake.state().commit_faults.push_back(fault);
+        // Spawned as a task to prove that the future is `Send`.
+        tokio::spawn(async move {
+            let (mut transaction, streamed) = (client.transaction(), content(MIB / 4));
+            transaction.put_bytes("a", content(MIB + 5), PutOptions::default());
+            transaction.put_bytes("b", content(MIB / 2), PutOptions::default());
+            if has_stream {
+                transaction.put(
+                    "c",
+                    StreamSource::new(std::io::Cursor::new(streamed)),
+                    PutOptions::default(),
+                );
+            }
+            transaction.commit(&Silent).await.map(|committed| committed.version).map_err(|error| error.kind())
+        })
+    };
+    let faults =
+        [CommitFault::LostChunks, CommitFault::LostInDoubt, CommitFault::AppliedUnknown, CommitFault::TooOld];
+    for ((fault, is_in_doubt), version) in faults.into_iter().zip([false, true, true, false]).zip(1..) {
+        assert_eq!(commit(fault, false).await.unwrap(), Ok(version));
+        let operations = &fake.state().operations;
+        assert!(operations.len() == 2 && (operations[0] == operations[1]) == is_in_doubt, "{operations:?}");
+    }
+    assert_eq!(commit(CommitFault::LostChunks, true).await.unwrap(), Err(Kind::Failed));
+    assert_eq!(commit(CommitFault::LostInDoubt, true).await.unwrap(), Err(Kind::Unknown));
+}
+
 /// Failed conditions, missing files and invalid names end an operation at once, each with its own kind of error. The error of a put that
 /// may have been applied says so.
 #[tokio::test]

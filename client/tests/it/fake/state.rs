@@ -133,6 +133,7 @@ impl ClusterState {
         let operation = match &task {
             task::Kind::Put(put) => put.operation.clone(),
             task::Kind::CommitWrite(commit) => commit.operation.clone(),
+            task::Kind::Transact(transact) => transact.operation.clone(),
             task::Kind::Delete(delete) => delete.operation.clone(),
             _ => None,
         };
@@ -150,7 +151,7 @@ impl ClusterState {
         let done = match task {
             task::Kind::OpenWrite(open) => self.open(open)?,
             task::Kind::Put(put) => self.put(put)?,
-            task::Kind::CommitWrite(commit) => {
+            task::Kind::CommitWrite(_) | task::Kind::Transact(_) => {
                 let fault = self.commit_faults.pop_front();
                 if fault == Some(CommitFault::TooOld) {
                     return Err(Failure::new(Code::Expired, "too old"));
@@ -159,7 +160,11 @@ impl ClusterState {
                     self.chunks.clear();
                 }
                 self.in_doubt = fault == Some(CommitFault::LostInDoubt);
-                let written = self.commit(commit)?;
+                let written = match task {
+                    task::Kind::CommitWrite(commit) => self.commit(commit)?,
+                    task::Kind::Transact(transact) => self.transact(transact),
+                    _ => unreachable!("it is one of the two"),
+                };
                 if fault == Some(CommitFault::AppliedUnknown) {
                     self.remember(operation, &written);
                     return Err(Failure::new(Code::Unknown, "the leader died"));
@@ -224,6 +229,22 @@ impl ClusterState {
         self.combined_failure
             .take()
             .map_or(Ok((outcome::Kind::PutOutcomes(v1::PutOutcomes { outcomes }), 1)), Err)
+    }
+
+    /// Only checks that all chunks are there.
+    fn transact(&mut self, transact: v1::Transact) -> outcome::Kind {
+        let mut missing = Vec::new();
+        for change in v1::Transaction::decode_within_limits(transact.transaction).unwrap().changes {
+            if let Some(v1::command::Kind::Commit(commit)) = change.kind {
+                missing.extend(Hash::list(&commit.chunks).unwrap());
+            }
+        }
+        missing.retain(|hash| !self.chunks.contains_key(hash));
+        if !missing.is_empty() {
+            return outcome::Kind::Missing(v1::Missing { hashes: Hash::join(&missing) });
+        }
+        self.version += 1;
+        outcome::Kind::Written(v1::Written { version: self.version, ..Default::default() })
     }
 
     fn remember(&mut self, operation: Option<v1::Operation>, done: &outcome::Kind) {
