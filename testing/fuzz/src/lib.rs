@@ -6,7 +6,7 @@
 //! - [`record`]: what other clusters publish about themselves; [`drip`]: calls to a member of a registry without a server
 //! - [`log`], [`snapshot`], [`extent`], [`bundle`], [`runs`]: what a disk returns; [`disk`]: a disk in memory, which the input damages
 //! - [`mqtt`]: packets of MQTT clients; [`journal`], [`saved`]: what their broker has saved
-//! - [`relay`]: frames between MQTT relays
+//! - [`relay`]: frames between MQTT relays; [`transaction`]: the transactions of clients
 //! - [`body`], [`document`], [`header`], [`policy`], [`envelope`]: requests of S3 clients and browsers
 //! - [`exclude_list`]: files of `--exclude-from`; [`time`]: what follows `--at`; [`drives`]: the arguments of `server`
 //! - [`backup`]: the files of a backup, its key, and the address and credentials of its target
@@ -71,6 +71,7 @@ pub mod spelling;
 pub mod ticket;
 pub mod time;
 pub mod token;
+pub mod transaction;
 pub mod volumes;
 pub mod webdav;
 
@@ -78,7 +79,7 @@ pub mod webdav;
 pub type FuzzTarget = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [FuzzTarget; 43] = [
+pub const TARGETS: [FuzzTarget; 44] = [
     ("address", address::run),
     ("apply", apply::run),
     ("backup", backup::run),
@@ -122,6 +123,7 @@ pub const TARGETS: [FuzzTarget; 43] = [
     ("mount_options", mount_options::run),
     ("drives", drives::run),
     ("bundle", bundle::run),
+    ("transaction", transaction::run),
 ];
 
 /// Runs a future to completion.

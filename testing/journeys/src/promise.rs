@@ -8,6 +8,8 @@ pub(crate) enum Promise {
     Succeeds,
     #[error("all interfaces show what was stored")]
     SameFiles,
+    #[error("a transaction changes all of its files if its conditions hold, and otherwise none")]
+    AllOrNothing,
     #[error("undo of a file gives its previous save")]
     PreviousSave,
     #[error(

@@ -1,6 +1,6 @@
 //! Tests that the checker accepts linearizable histories and rejects others.
 
-use gossamer_history::check::{Rejection, check};
+use gossamer_history::check::{Rejection, check, check_with_transactions};
 use gossamer_history::{Call, Condition, Operation, Return};
 
 fn operation(call: Call, outcome: Return, called_at: u64, returned_at: u64) -> Operation {
@@ -104,4 +104,52 @@ fn other_rejections() {
     let twice = [put(1, 5, 0, 1), put(2, 5, 2, 3)];
     assert_eq!(check(&twice), Err(Rejection::VersionTwice { name: "n".to_owned(), version: 5 }));
     assert_eq!(check(&[put_unknown(1, 0)]), Err(Rejection::Vacuous));
+}
+
+fn of(name: &str, operation: Operation) -> Operation {
+    Operation { name: name.to_owned(), ..operation }
+}
+
+/// Each name alone has a linearization in all of these histories. Only the bad ones show half of a transaction.
+#[test]
+fn transactions_take_effect_at_one_instant() {
+    let answered = || vec![of("a", put(1, 5, 0, 10)), of("b", put(2, 5, 0, 10))];
+    let unanswered = || vec![of("a", put_unknown(1, 0)), of("b", put_unknown(2, 0))];
+    let skewed = |own: &str, other: &str, version| {
+        let require = operation(Call::Require(Condition::IfAbsent), Return::Committed, 0, 10);
+        vec![of(own, put(version, version, 0, 10)), of(other, require)]
+    };
+    let moved = vec![of("a", operation(Call::Delete, Return::Committed, 2, 10)), of("b", put(2, 6, 2, 10))];
+    let good = [
+        (
+            "first neither, then both",
+            vec![answered()],
+            vec![of("b", get_nothing(1, 2)), of("a", get(1, 5, 3, 4))],
+        ),
+        ("never applied", vec![unanswered()], vec![of("a", get_nothing(2, 3)), of("b", get_nothing(4, 5))]),
+        ("applied late", vec![unanswered()], vec![of("a", get_nothing(2, 3)), of("b", get(2, 5, 4, 5))]),
+        ("a condition that holds", vec![skewed("a", "b", 5)], vec![of("b", put(9, 6, 1, 2))]),
+    ];
+    let bad = [
+        (
+            "one before the other",
+            vec![answered()],
+            vec![of("a", get(1, 5, 1, 2)), of("b", get_nothing(3, 4))],
+        ),
+        ("applied in part", vec![unanswered()], vec![of("a", get(1, 5, 2, 3)), of("b", get_nothing(90, 91))]),
+        ("each requires that the other is absent", vec![skewed("a", "b", 5), skewed("b", "a", 6)], vec![]),
+        (
+            "in neither place",
+            vec![moved],
+            vec![of("a", put(1, 5, 0, 1)), of("a", get_nothing(3, 4)), of("b", get_nothing(5, 6))],
+        ),
+    ];
+    for (what, transactions, history) in good {
+        assert_eq!(check_with_transactions(&history, &transactions), Ok(()), "{what}");
+    }
+    for (what, transactions, history) in bad {
+        let rejection = Rejection::NotLinearizable("a and b".to_owned());
+        assert_eq!(check_with_transactions(&history, &transactions), Err(rejection), "{what}");
+        assert_eq!(check(&[history, transactions.concat()].concat()), Ok(()), "{what}");
+    }
 }

@@ -12,6 +12,7 @@ use super::laptop::OnLaptop;
 use super::quotas::AtQuota;
 use super::rollback::{Course, RollBack};
 use super::sharing::{Link, MoveWithRights};
+use super::transactions::Transact;
 use super::undo::{Mark, Schedule, UndoDeletions, UndoFile};
 use crate::dice::HOME;
 use crate::drivers::Via;
@@ -31,6 +32,30 @@ pub(crate) fn list_journeys() -> Vec<Steps> {
         fill_inbox(),
         carry_laptop(),
         fill_quota(),
+        take_transaction_back(),
+    ]
+}
+
+/// A transaction is refused, then applies, and comes through a restore. Undo and rollback take its parts back like any others.
+fn take_transaction_back() -> Steps {
+    let transact = || -> Rc<dyn Step> {
+        let puts = [("home/docs/a", 70_000), ("home/docs/b", 30)]
+            .map(|(name, size)| (name.to_owned(), Content::of_size(size)));
+        Rc::new(Transact { puts, deleted: "home/notes".to_owned(), absent: "home/old/a".to_owned() })
+    };
+    vec![
+        put(Via::Mount, "home/docs/a", 10),
+        put(Via::S3, "home/notes", 20),
+        put(Via::Page, "home/old/a", 40),
+        transact(),
+        remove(Via::Command, "home/old/a"),
+        Rc::new(Mark { label: Label(1), kind: MomentKind::Index }),
+        transact(),
+        Rc::new(UndoFile { name: "home/notes".to_owned() }),
+        Rc::new(RollBack { folder: HOME, to: Label(1), course: Course::Command, way_back: Label(2) }),
+        transact(),
+        Rc::new(BackUp { label: Label(3) }),
+        Rc::new(Restore),
     ]
 }
 

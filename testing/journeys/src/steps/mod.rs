@@ -1,7 +1,8 @@
 //! What a user does. Each kind of step is one type, which says how it is drawn, what the manual promises for it, and how it is performed.
 //!
 //! # Layout
-//! - [`files`]: put, copy, move, remove; [`programs`]: what programs do in a mount; [`undo`], [`rollback`]: the ways back
+//! - [`files`]: put, copy, move, remove; [`transactions`]: several of them at once
+//! - [`programs`]: what programs do in a mount; [`undo`], [`rollback`]: the ways back
 //! - [`sharing`]: links and rights; [`inboxes`]: links for uploads; [`laptop`]: a paired folder
 //! - [`backups`]: jobs, disks and restores; [`hard_links`]; [`quotas`]; [`full`]; [`beside`]; [`kept`]: journeys that are written out
 
@@ -17,6 +18,7 @@ mod programs;
 mod quotas;
 mod rollback;
 mod sharing;
+mod transactions;
 mod undo;
 
 use std::fmt::Debug;
@@ -71,6 +73,7 @@ const KINDS: &[(Draw, [usize; 3])] = &[
     (draw_kind::<files::Copy>, [1, 2, 1]),
     (draw_kind::<files::Move>, [3, 5, 1]),
     (draw_kind::<files::Remove>, [4, 7, 2]),
+    (draw_kind::<transactions::Transact>, [4, 4, 2]),
     (draw_kind::<programs::Save>, [12, 8, 4]),
     (draw_kind::<programs::ChangeMode>, [2, 1, 1]),
     (draw_kind::<programs::Commit>, [4, 1, 1]),
