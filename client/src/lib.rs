@@ -35,6 +35,7 @@
 //!   `cause`: why it waits; `expected`: the types of its outcomes
 //! - `next_request`: lets concurrent operations share a request
 //! - `object`: files with their S3 metadata; [`parts`]: uploads in parts; [`memory`]: limits the memory of concurrent operations
+//! - `bandwidth`: limits the rate of uploads and downloads
 //! - [`link`]: lets somebody without a key read a file or folder
 //! - [`topics`]: a client of the MQTT brokers; [`endpoints`]: where browsers and other programs reach the cluster
 //! - `http`: the code that uploads and reports of corrupt chunks share
@@ -55,6 +56,7 @@ pub mod alerts;
 mod ask;
 mod attributes;
 mod backups;
+mod bandwidth;
 pub mod bucket_safeguards;
 mod cause;
 mod config;
@@ -176,6 +178,7 @@ struct Inner {
     progress: Arc<dyn Progress>,
     duplicates: bool,
     pace: get::Pace,
+    bandwidth: bandwidth::Bandwidth,
     level: AtomicU32,
     combiner: get::Combiner,
     put_combiner: put::Combiner,
@@ -231,6 +234,7 @@ impl Client {
                 progress,
                 duplicates,
                 pace,
+                bandwidth: bandwidth::Bandwidth::default(),
                 level: AtomicU32::new(0),
                 combiner: get::Combiner::default(),
                 put_combiner: put::Combiner::default(),

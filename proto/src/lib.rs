@@ -10,6 +10,7 @@
 //! - [`report`]: what nodes report; [`health`]: whether a cluster works, and what to look at
 //! - [`serving`], [`certificate`]: for browsers and clients of other protocols
 //! - [`input`]: parsers for what people type; [`schedule`]: when backups and snapshots are made, and which of them stay
+//! - [`rate`]: a limit on the bytes per second
 //!
 //! # Invariants
 //! - The number of a field is never reused for another field.
@@ -20,6 +21,7 @@ pub mod fuzz;
 pub mod health;
 pub mod identity;
 pub mod input;
+pub mod rate;
 pub mod report;
 pub mod schedule;
 pub mod serving;

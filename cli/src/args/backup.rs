@@ -10,6 +10,7 @@ use gossamer_proto::report::backup::{NAME_RULE, is_name};
 use gossamer_proto::schedule::{TimeOfDay, TimingChange};
 use gossamer_terminal::local_copy::Keeping;
 
+use super::rate::rate;
 use super::schedule::{KeepOptions, OrNone, time_of_day, timing_change};
 use super::{Choice, number};
 
@@ -301,15 +302,4 @@ fn interval(typed: &str) -> Result<Duration, String> {
             .filter(|every| every.as_secs() > 0)
             .ok_or_else(|| "at least 1s, or `never`".to_owned()),
     }
-}
-
-fn rate(typed: &str) -> Result<OrNone<NonZeroU64>, String> {
-    if typed == "none" {
-        return Ok(OrNone(None));
-    }
-    let bytes = number::size(typed.strip_suffix("/s").unwrap_or(typed))?;
-    NonZeroU64::new(bytes)
-        .filter(|_| bytes >= 10_000)
-        .map(|rate| OrNone(Some(rate)))
-        .ok_or_else(|| "at least 10kB; is the unit missing?".to_owned())
 }

@@ -28,6 +28,7 @@ mod overview;
 mod pair;
 mod people;
 mod quota;
+mod rate;
 mod schedule;
 pub(crate) mod secret;
 #[cfg(feature = "servers")]

@@ -8,7 +8,7 @@ use gossamer_proto::schedule::{RetentionChange, TimeOfDay, TimingChange};
 
 /// A value of an option that can be turned off.
 #[derive(Clone, Debug)]
-pub(super) struct OrNone<T>(pub(super) Option<T>);
+pub(crate) struct OrNone<T>(pub(crate) Option<T>);
 
 #[derive(Args, Debug)]
 pub(super) struct KeepOptions {

@@ -1,9 +1,8 @@
-//! Fetches all parts of one version, several at a time, and writes them to the sink. Chunks that the sink already
-//! has are skipped.
+//! Fetches all parts of one version, several at a time, and writes them to the sink. Chunks that are on this machine
+//! already are not fetched.
 
 use std::io;
 use std::ops::Range;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
@@ -17,11 +16,12 @@ use gossamer_proto::v1::{FileRecord, Serving};
 use tokio::sync::mpsc;
 
 use super::GetError;
+use super::local::{LocalChunks, Place};
 use super::nodes::Nodes;
 use super::part::Part;
 use crate::progress::Progress;
 use crate::retry::AskError;
-use crate::sink::{Held, Sink};
+use crate::sink::Sink;
 use crate::{Client, Info};
 
 /// Parts in memory at a time, 8 MiB each: enough to keep eight nodes busy within 64 MiB.
@@ -63,7 +63,7 @@ pub(super) struct Read<'a> {
     hashes: Vec<Hash>,
     depth: u32,
     serving: Option<Serving>,
-    held: Option<Arc<dyn Held>>,
+    local: LocalChunks,
     resumed_bytes: u64,
     nodes: Nodes,
 }
@@ -90,15 +90,15 @@ impl<'a> Read<'a> {
             hashes,
             depth: record.depth,
             serving,
-            held: None,
+            local: LocalChunks::default(),
             resumed_bytes: 0,
             nodes: Nodes::default(),
         })
     }
 
-    /// Fetches and writes at the same time, until both are done. Returns how many bytes the sink already had.
+    /// Fetches and writes at the same time, until both are done. Returns how many bytes did not have to be fetched.
     pub(super) async fn run(mut self, sink: &mut dyn Sink) -> Result<u64, Interruption> {
-        self.held = sink.held();
+        self.local = LocalChunks::of(sink);
         let progress = self.progress;
         let written = AtomicBool::new(false);
         let positioned = sink.is_positioned();
@@ -124,7 +124,9 @@ impl<'a> Read<'a> {
     ) -> Result<(), Interruption> {
         let most = if positioned { MAX_POSITIONED_PARTS } else { MAX_ORDERED_PARTS };
         let mut running = FuturesUnordered::new();
-        let mut out = None;
+        // All pieces for a positioned sink share one channel.
+        let shared = if positioned { Some(open_channel(&parts).await) } else { None };
+        let part_chunks = self.client.0.bandwidth.down.step_chunks().min(PART_CHUNKS);
         let mut offset = 0;
         let top = std::mem::take(&mut self.hashes);
         let mut lists = top.iter();
@@ -138,24 +140,18 @@ impl<'a> Read<'a> {
                     None => break,
                 },
             };
-            for (at, group) in list.chunks(PART_CHUNKS).enumerate() {
-                let start = offset + (at * PART_CHUNKS * CHUNK_BYTES) as u64;
-                for run in alongside_parts(self.missing(group, start), &mut running).await? {
+            for (at, group) in list.chunks(part_chunks).enumerate() {
+                let start = offset + (at * part_chunks * CHUNK_BYTES) as u64;
+                for run in alongside_parts(self.missing(group, start, shared.as_ref()), &mut running).await? {
                     while running.len() >= self.nodes.room().min(most) {
                         tokio::select! {
                             Some(ended) = running.next() => ended?,
                             () = self.nodes.more() => {}
                         }
                     }
-                    let out = match &out {
-                        Some(out) if positioned => mpsc::Sender::clone(out),
-                        _ => {
-                            let (sender, receiver) = mpsc::channel(PART_CHUNKS);
-                            // If the receiver is gone, the read has failed and is being dropped.
-                            let _ = alongside_parts(parts.send(receiver), &mut running).await?;
-                            out = Some(sender.clone());
-                            sender
-                        }
+                    let out = match &shared {
+                        Some(shared) => shared.clone(),
+                        None => alongside_parts(open_channel(&parts), &mut running).await?,
                     };
                     let part = self.part(&group[run.clone()], start + (run.start * CHUNK_BYTES) as u64);
                     running.push(part.run(self.serving.take(), out));
@@ -163,7 +159,7 @@ impl<'a> Read<'a> {
             }
             offset += (list.len() * CHUNK_BYTES) as u64;
         }
-        drop((out, parts));
+        drop((shared, parts));
         while let Some(ended) = running.next().await {
             ended?;
         }
@@ -175,28 +171,33 @@ impl<'a> Read<'a> {
         Part::new(self.client, self.info, hashes.to_vec(), start, length, self.progress, &self.nodes)
     }
 
-    /// The chunks that the sink lacks, as ranges of positions in `hashes`. The first chunk is at `start` in the
-    /// file.
-    async fn missing(&mut self, hashes: &[Hash], start: u64) -> Vec<Range<usize>> {
+    /// Returns the chunks that have to be fetched, as ranges of positions in `hashes`. The first chunk is at `start` in the file. Those of
+    /// an older copy go to `out`, which only a positioned sink has.
+    async fn missing(
+        &mut self,
+        hashes: &[Hash],
+        start: u64,
+        out: Option<&mpsc::Sender<Piece>>,
+    ) -> Vec<Range<usize>> {
         let mut runs: Vec<Range<usize>> = Vec::new();
-        let Some(held) = self.held.clone() else {
-            runs.push(0..hashes.len());
-            return runs;
-        };
         for (at, hash) in hashes.iter().enumerate() {
-            let (held, hash, offset) = (held.clone(), *hash, start + (at * CHUNK_BYTES) as u64);
+            let offset = start + (at * CHUNK_BYTES) as u64;
             let length = (self.info.size - offset).min(CHUNK_BYTES as u64);
-            // A chunk that cannot be read is fetched.
-            let is_right =
-                move || held.read(offset, length as usize).is_ok_and(|bytes| Hash::of(&bytes) == hash);
-            if self.client.0.world.blocking.run(is_right).await {
-                self.resumed_bytes += length;
-                self.progress.moved(length);
-            } else {
-                match runs.last_mut() {
+            let place = self.local.find(self.client.0.world.blocking, *hash, offset, length as usize).await;
+            match (place, out) {
+                (Place::Sink, _) => {
+                    self.resumed_bytes += length;
+                    self.progress.moved(length);
+                }
+                (Place::OlderCopy(bytes), Some(out)) => {
+                    self.resumed_bytes += length;
+                    // If the receiver is gone, the read has failed and is being dropped.
+                    let _ = out.send((offset, bytes)).await;
+                }
+                _ => match runs.last_mut() {
                     Some(run) if run.end == at => run.end += 1,
                     _ => runs.push(at..at + 1),
-                }
+                },
             }
         }
         runs
@@ -216,6 +217,14 @@ impl<'a> Read<'a> {
             Interruption::Ask(AskError::Nonsense { doing: format!("get {}", self.info.name), what })
         })
     }
+}
+
+/// Opens a channel whose pieces are written after those of all earlier channels.
+async fn open_channel(parts: &mpsc::Sender<mpsc::Receiver<Piece>>) -> mpsc::Sender<Piece> {
+    let (sender, receiver) = mpsc::channel(PART_CHUNKS);
+    // If the receiver is gone, the read has failed and is being dropped.
+    let _ = parts.send(receiver).await;
+    sender
 }
 
 /// Runs `work` while the parts in progress continue.

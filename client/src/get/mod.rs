@@ -2,6 +2,7 @@
 //! several `threads`, and `assemble`d in the sink. The client tracks the `pace` of the nodes and replaces a slow one. Gateways read a
 //! `range`, and `answer` HTTP requests with it. Many small files are read `together`, with one request, and the client
 //! `combine`s concurrent reads in the same way. Mounts fetch single `chunks`, and leave files `patched`.
+//! Chunks that are `local` already are not fetched.
 
 pub mod answer;
 mod assemble;
@@ -9,6 +10,7 @@ mod chunks;
 mod combine;
 mod error;
 mod fetch;
+mod local;
 mod nodes;
 mod pace;
 mod part;

@@ -88,6 +88,11 @@ impl<'a> Part<'a> {
         out: mpsc::Sender<Piece>,
     ) -> BoxFuture<'a, Result<(), Interruption>> {
         Box::pin(async move {
+            let limit = &self.client.0.bandwidth.down;
+            // Under a limit, the ticket may have expired by the time that this part has its turn.
+            let serving = serving.filter(|_| !limit.is_set());
+            limit.wait_turn(self.lengths.iter().sum()).await;
+            self.budget.note_progress();
             let list = Hash::join(&self.hashes);
             let mut serving =
                 serving.filter(|serving| serving.hashes == list && !self.exclude.contains(&serving.node));
@@ -214,7 +219,9 @@ impl<'a> Part<'a> {
         next: &NextChunk<'a, '_>,
         slow: u64,
     ) -> Option<(Serving, (Fetch, Bytes))> {
-        let half = self.client.0.pace.half(self.hashes.len())?;
+        // Under a limit, no chunk is fetched twice to save time.
+        let half =
+            self.client.0.pace.half(self.hashes.len()).filter(|_| !self.client.0.bandwidth.down.is_set())?;
         sleep(half).await;
         if next.arrived_bytes.load(Ordering::Relaxed) >= next.length / 2 {
             sleep(half).await;

@@ -1,6 +1,7 @@
 //! Reads files that have [patches](gossamer_proto::patch). All patches are fetched first, and then laid over each chunk.
 
 use std::io;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
@@ -12,7 +13,7 @@ use gossamer_world::network::BoxFuture;
 
 use super::GetError;
 use super::assemble::{Interruption, Read};
-use crate::{AskError, Client, Info, Progress, Sink};
+use crate::{AskError, Client, Held, Info, Progress, Sink};
 
 /// Number of requests for patches at a time.
 const PARALLEL_PARTS: usize = 4;
@@ -33,7 +34,8 @@ impl Client {
         Overlay::new(record.size, patches).map_err(nonsense)
     }
 
-    /// Writes all content to a sink that has begun. What it holds from an earlier attempt is not used.
+    /// Writes all content to a sink that has begun. What it holds from an earlier attempt is not used, but the chunks of the base in
+    /// an older copy are. Returns the bytes of those.
     pub(super) async fn read_patched(
         &self,
         info: &Info,
@@ -41,15 +43,16 @@ impl Client {
         overlay: Overlay,
         sink: &mut dyn Sink,
         progress: &dyn Progress,
-    ) -> Result<(), Interruption> {
+    ) -> Result<u64, Interruption> {
         let (base, mut sink) =
             (Info { size: record.base_size(), ..info.clone() }, Patching { sink, overlay });
-        Read::new(self, &base, record, None, progress).map_err(Interruption::Ask)?.run(&mut sink).await?;
+        let read = Read::new(self, &base, record, None, progress).map_err(Interruption::Ask)?;
+        let resumed_bytes = read.run(&mut sink).await?;
         for number in content_chunks(base.size)..content_chunks(info.size) {
             sink.write(number * CHUNK_BYTES as u64, Bytes::new()).await.map_err(Interruption::Sink)?;
         }
         progress.moved(info.size - base.size);
-        Ok(())
+        Ok(resumed_bytes)
     }
 }
 
@@ -74,5 +77,9 @@ impl Sink for Patching<'_> {
 
     fn finish(&mut self, info: &Info) -> BoxFuture<'_, io::Result<()>> {
         self.sink.finish(info)
+    }
+
+    fn older_copy(&self) -> Option<Arc<dyn Held>> {
+        self.sink.older_copy()
     }
 }

@@ -111,7 +111,11 @@ impl RangeReader<'_> {
                 known = self.hashes(at).await?;
             }
             let rest = &known.list[(at - known.first) as usize..];
-            let most = rest.len().min((end - at) as usize).min(PART_CHUNKS);
+            let most = rest
+                .len()
+                .min((end - at) as usize)
+                .min(PART_CHUNKS)
+                .min(client.0.bandwidth.down.step_chunks());
             let taken = room.take(most).await;
             let (count, offset) = (taken.len(), at * CHUNK_BYTES_U64);
             let length = (count * CHUNK_BYTES).min((base_size - offset) as usize);

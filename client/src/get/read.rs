@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use gossamer_proto::hash::Hash;
+use gossamer_proto::limits::INLINE_BYTES;
 use gossamer_proto::name;
 use gossamer_proto::v1::{Code, Failure, Found};
 use gossamer_world::network::BoxFuture;
@@ -20,7 +21,7 @@ const MAX_STARTS: u32 = 8;
 pub struct Got {
     /// The file.
     pub info: Info,
-    /// Bytes of content that the sink already had, from an interrupted attempt.
+    /// Bytes of content that were not fetched, because an interrupted attempt or the replaced file had them.
     pub resumed_bytes: u64,
 }
 
@@ -53,12 +54,16 @@ impl Client {
         Box::pin(async move {
             let mut ended = GetError::Replaced(name.to_owned());
             for _ in 0..MAX_STARTS {
+                // The content of a small file comes with its record.
+                let limit = &self.0.bandwidth.down;
+                limit.wait_turn(INLINE_BYTES).await;
                 let mut budget = self.budget(progress, format!("get {name}"));
-                let found =
-                    self.find_content(name, &mut budget).await.map_err(|error| match error.code() {
-                        Some(Code::NotFound) => GetError::NotFound(name.to_owned()),
-                        _ => GetError::Ask(error),
-                    })?;
+                let found = self.find_content(name, &mut budget).await;
+                limit.refund(INLINE_BYTES.saturating_sub(found.as_ref().map_or(0, |found| found.data.len())));
+                let found = found.map_err(|error| match error.code() {
+                    Some(Code::NotFound) => GetError::NotFound(name.to_owned()),
+                    _ => GetError::Ask(error),
+                })?;
                 let Found { record: Some(record), data, serving } = found else {
                     return Err(budget.nonsense("no record in the answer to a read").into());
                 };
@@ -88,7 +93,7 @@ impl Client {
                         Err(GetError::Replaced(_)) => continue,
                         overlay => overlay?,
                     };
-                    Box::pin(self.read_patched(&info, &record, overlay, sink, progress)).await.map(|()| 0)
+                    Box::pin(self.read_patched(&info, &record, overlay, sink, progress)).await
                 } else {
                     Read::new(self, &info, &record, serving, progress)?.run(sink).await
                 };

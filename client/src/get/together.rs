@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use gossamer_proto::hash::Hash;
+use gossamer_proto::limits::{INLINE_BYTES, READ_TOGETHER_BYTES};
 use gossamer_proto::name;
 use gossamer_proto::v1::{Found, ReadMany, outcome, read_past};
 
@@ -10,7 +11,7 @@ use crate::{Client, Info, Progress};
 
 impl Client {
     /// Reads small files with one request: at most [`READ_TOGETHER`](gossamer_proto::limits::READ_TOGETHER) files, with at most
-    /// [`READ_TOGETHER_BYTES`](gossamer_proto::limits::READ_TOGETHER_BYTES) in total. The result has one entry for each name, in the
+    /// [`READ_TOGETHER_BYTES`] in total. The result has one entry for each name, in the
     /// same order. An entry is `None` if the file has to be read by itself, because it is gone, has become too large, or arrived
     /// damaged.
     pub async fn get_together(
@@ -19,12 +20,16 @@ impl Client {
         progress: &dyn Progress,
     ) -> Result<Vec<Option<(Info, Bytes)>>, GetError> {
         let names: Vec<String> = names.iter().map(|name| name::complete(name)).collect::<Result<_, _>>()?;
+        let most_bytes = READ_TOGETHER_BYTES.min(names.len() * INLINE_BYTES);
+        self.0.bandwidth.down.wait_turn(most_bytes).await;
         let mut budget = self.budget(progress, format!("get {} files", names.len()));
         let many = read_past::Kind::ReadMany(ReadMany { names: names.clone() });
         let found = match self.ask_in_view(many, &mut budget).await? {
             outcome::Kind::FoundMany(many) if many.found.len() == names.len() => many.found,
             _ => return Err(budget.nonsense("other files than were asked for").into()),
         };
+        let found_bytes = found.iter().map(|found| found.data.len()).sum();
+        self.0.bandwidth.down.refund(most_bytes.saturating_sub(found_bytes));
         let check = move || names.iter().zip(found).map(|(name, found)| whole(name, found)).collect();
         Ok(self.0.world.blocking.run(check).await)
     }

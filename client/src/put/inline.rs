@@ -10,6 +10,7 @@ impl Put<'_> {
     /// `object` is an encoded [`v1::Object`], or empty.
     pub(crate) async fn inline(&self, data: Bytes, object: Bytes) -> Result<Stored, PutError> {
         let (size, hash) = (data.len() as u64, Hash::of(&data));
+        self.client.0.bandwidth.up.wait_turn(data.len()).await;
         let mut budget = self.client.budget(self.progress, format!("put {}", self.display_name()));
         let operation = self.operation(&mut budget).await.map_err(PutError::Ask)?;
         let put = v1::Put {

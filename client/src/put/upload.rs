@@ -35,6 +35,8 @@ pub(super) struct Upload<'a> {
     /// A commit was sent and may have been carried out. From then on the condition is not checked early, because our own commit
     /// may be what broke it.
     pub(super) committing: bool,
+    /// The limit on bandwidth has allowed the next chunks. They keep that turn if their ticket has expired while they waited for it.
+    has_turn: bool,
     pub(super) sent_bytes: u64,
     pub(super) resumed_bytes: u64,
 }
@@ -90,6 +92,7 @@ impl<'a> Upload<'a> {
             openings: 0,
             // Another client of this session may have sent a commit already.
             committing: put.is_shared(),
+            has_turn: false,
             sent_bytes: 0,
             resumed_bytes: 0,
         }
@@ -286,6 +289,21 @@ impl<'a> Upload<'a> {
             self.budget.note_progress();
             return Ok(());
         }
+        let limit = &self.put.client.0.bandwidth.up;
+        while !missing.is_empty() {
+            let step: Vec<Chunk> = missing.drain(..limit.step_chunks().min(missing.len())).collect();
+            if limit.is_set() && !self.has_turn {
+                limit.wait_turn(step.iter().map(|chunk| chunk.bytes().len()).sum()).await;
+                self.has_turn = true;
+                self.budget.note_progress();
+            }
+            self.send_chunks(ticket, step).await?;
+            self.has_turn = false;
+        }
+        Ok(())
+    }
+
+    async fn send_chunks(&mut self, ticket: &UploadTicket, missing: Vec<Chunk>) -> Result<(), HttpError> {
         // Bytes that are sent again are not shown to the user as progress.
         let mut fresh: u64 =
             missing.iter().filter(|chunk| !chunk.counted).map(|chunk| chunk.bytes().len() as u64).sum();

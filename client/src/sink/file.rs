@@ -12,6 +12,7 @@ use gossamer_proto::limits::WRITE_BACK_BYTES;
 use gossamer_world::network::BoxFuture;
 use gossamer_world::{World, files, user_file};
 
+use super::older::OlderCopy;
 use super::part::{PartFile, lock, name_prefix};
 use super::{Held, Sink};
 use crate::Info;
@@ -31,7 +32,7 @@ pub(super) struct Finish {
 
 /// Writes `PATH` by way of `.NAME.<hash of NAME>.part` in the same folder. Zeros become holes if the file system supports them. It is no
 /// error if the file system does not keep the modification time or the executable bit. The file gets no more permissions than it has in the
-/// store, nor than the file that it replaces.
+/// store, nor than the file that it replaces. Chunks that are the same in that file are copied from there.
 ///
 /// # Durability
 /// - When [`Sink::finish`] has returned, the content has been fdatasync'ed (unless [`FileSink::without_sync`] was called) and has its
@@ -41,6 +42,8 @@ pub(super) struct Finish {
 pub struct FileSink {
     world: World,
     path: PathBuf,
+    /// Where an older version of the content may be.
+    older_copy: PathBuf,
     finish: Finish,
     /// The bits for reading and writing that the file may have.
     mode: u32,
@@ -63,6 +66,7 @@ impl FileSink {
         Ok(FileSink {
             world: world.clone(),
             path: path.to_owned(),
+            older_copy: path.to_owned(),
             finish: Finish { sync: true, keeper: None },
             mode: ANY_MODE,
             part: None,
@@ -80,6 +84,12 @@ impl FileSink {
     /// Gives nobody more than `mode` does, also while the file is written.
     pub fn within_mode(mut self, mode: Option<u32>) -> Self {
         self.limit_mode(mode.unwrap_or(ANY_MODE));
+        self
+    }
+
+    /// Takes unchanged chunks from this file instead of the one at the sink's own path. For a download that is moved into place later.
+    pub fn with_older_copy(mut self, path: &Path) -> Self {
+        path.clone_into(&mut self.older_copy);
         self
     }
 
@@ -302,5 +312,10 @@ impl Sink for FileSink {
     fn held(&self) -> Option<Arc<dyn Held>> {
         let part = self.part.clone().filter(|part| part.resumed())?;
         Some(part)
+    }
+
+    /// The sink keeps no handle, because Windows could then not replace the file.
+    fn older_copy(&self) -> Option<Arc<dyn Held>> {
+        Some(Arc::new(OlderCopy::new(&self.older_copy)))
     }
 }

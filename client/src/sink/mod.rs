@@ -3,6 +3,7 @@
 mod file;
 mod holes;
 mod memory;
+mod older;
 mod part;
 mod stream;
 
@@ -51,6 +52,11 @@ pub trait Sink: Send {
     /// What a positioned sink has from an earlier attempt, after [`Sink::begin`]. Chunks that turn out to be right are not
     /// written again.
     fn held(&self) -> Option<Arc<dyn Held>> {
+        None
+    }
+
+    /// What a positioned sink is going to replace. Chunks that are the same there are passed to [`Sink::write`] without being fetched.
+    fn older_copy(&self) -> Option<Arc<dyn Held>> {
         None
     }
 }

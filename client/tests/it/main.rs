@@ -2,11 +2,13 @@
 
 #![allow(clippy::unwrap_used, reason = "a test that unwraps an error has failed")]
 
+mod bandwidth;
 mod combined_puts;
 mod fake;
 mod files;
 mod holders;
 mod lists;
+mod older_copies;
 mod queue_servers;
 mod reads;
 mod released;

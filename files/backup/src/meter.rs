@@ -4,19 +4,17 @@ use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use gossamer_proto::rate::Rate;
 use parking_lot::Mutex;
 
 use crate::Error;
 
 /// Most bytes that are written in one step.
 const MAX_STEP_BYTES: u64 = 256 << 10;
-/// Under a limit, a second has at least this many steps.
-const STEPS_PER_SECOND: u64 = 8;
 
 /// Observes and steers one operation. Clones share their state.
 #[derive(Clone, Debug, Default)]
 pub struct Meter {
-    bytes_per_second: Option<NonZeroU64>,
     state: Arc<Mutex<State>>,
 }
 
@@ -24,8 +22,7 @@ pub struct Meter {
 struct State {
     done_bytes: u64,
     total_bytes: u64,
-    /// When the limit allows the next step.
-    next_step: Option<Instant>,
+    rate: Option<Rate>,
     pending_calls: usize,
     heard: Option<Instant>,
     is_cancelled: bool,
@@ -34,7 +31,8 @@ struct State {
 impl Meter {
     /// A meter that limits how fast the target is written to.
     pub fn limited(bytes_per_second: Option<NonZeroU64>) -> Self {
-        Meter { bytes_per_second, ..Meter::default() }
+        let state = State { rate: bytes_per_second.map(Rate::new), ..State::default() };
+        Meter { state: Arc::new(Mutex::new(state)) }
     }
 
     /// Returns the bytes that are done, and their total. Both are 0 until the total is known.
@@ -59,7 +57,7 @@ impl Meter {
     }
 
     pub(crate) fn is_limited(&self) -> bool {
-        self.bytes_per_second.is_some()
+        self.state.lock().rate.is_some()
     }
 
     pub(crate) fn begin(&self, total_bytes: u64) {
@@ -87,8 +85,7 @@ impl Meter {
     }
 
     pub(crate) fn step_bytes(&self) -> usize {
-        let rate = self.bytes_per_second.map_or(u64::MAX, NonZeroU64::get);
-        (rate / STEPS_PER_SECOND).clamp(1, MAX_STEP_BYTES) as usize
+        self.state.lock().rate.map_or(MAX_STEP_BYTES, |rate| rate.step_bytes().min(MAX_STEP_BYTES)) as usize
     }
 
     /// Counts a step of a write, and returns how long it has to wait.
@@ -97,9 +94,9 @@ impl Meter {
         let (mut state, now) = (self.state.lock(), Instant::now());
         state.done_bytes += bytes as u64;
         state.heard = Some(now);
-        let Some(rate) = self.bytes_per_second else { return Ok(Duration::ZERO) };
-        let due = state.next_step.map_or(now, |next| next.max(now));
-        state.next_step = Some(due + Duration::from_secs_f64(bytes as f64 / rate.get() as f64));
-        Ok(due - now)
+        let Some(rate) = &mut state.rate else { return Ok(Duration::ZERO) };
+        let delay = rate.delay(now);
+        rate.charge(now, bytes as u64);
+        Ok(delay)
     }
 }

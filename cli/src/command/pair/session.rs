@@ -34,6 +34,7 @@ impl<'a> Session<'a> {
         pairing: &Pairing,
     ) -> Result<Session<'a>, Failure> {
         let client = Box::pin(own_client(common)).await?;
+        client.limit_rate(pairing.limit_rate);
         let store = ClusterStore::new(client.clone(), &pairing.there, Arc::new(Silent));
         let place = store.identity().await.map_err(|error| convert_stop(state, error.into()))?.place;
         if !pairing.place.is_empty() && place != pairing.place {

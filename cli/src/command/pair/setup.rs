@@ -24,7 +24,9 @@ impl Setup {
         let (root, saved) = (state.root(), state.read_pairing()?);
         let mut pairing = match (saved.clone(), args.there.as_deref().map(parse_name).transpose()?) {
             (None, None) => return Err(state.refuse_unpaired().into()),
-            (None, Some(there)) => Pairing { there, place: String::new(), exclude: Vec::new() },
+            (None, Some(there)) => {
+                Pairing { there, place: String::new(), exclude: Vec::new(), limit_rate: None }
+            }
             (Some(saved), Some(there)) if there != saved.there => {
                 let why = format!(
                     "{} is paired with {}; `{} --end` ends that",
@@ -37,6 +39,7 @@ impl Setup {
             (Some(saved), _) => saved,
         };
         change_exclusions(&mut pairing, root, args)?;
+        pairing.limit_rate = args.limit_rate.as_ref().map_or(pairing.limit_rate, |rate| rate.0);
         let is_new = saved.is_none();
         if is_new {
             check_new_root(state)?;

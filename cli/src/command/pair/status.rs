@@ -17,6 +17,7 @@ struct StatusLine<'a> {
     path: &'a str,
     name: &'a str,
     exclude: &'a [String],
+    limit_rate: Option<u64>,
     running: bool,
     synced_ms: Option<u64>,
     problem: Option<&'a str>,
@@ -60,6 +61,7 @@ pub(super) fn show(common: &Common, state: &StateFolder) -> Result<(), Failure> 
             path: &state.root().to_string_lossy(),
             name: &pairing.there,
             exclude: &pairing.exclude,
+            limit_rate: pairing.limit_rate.map(Into::into),
             running: is_running,
             synced_ms: status.synced_ms,
             problem: status.problem.as_ref().map(|problem| problem.message.as_str()),
@@ -78,6 +80,7 @@ pub(super) fn show(common: &Common, state: &StateFolder) -> Result<(), Failure> 
 fn describe(state: &StateFolder, pairing: &Pairing, status: &Status, is_running: bool) -> Vec<String> {
     let Status { synced_ms, problem, files_left, remains, .. } = status;
     let mut lines = vec![format!("{} is paired with {}", state.root().display(), pairing.there)];
+    lines.extend(pairing.limit_rate.map(|rate| format!("limited to {}/s", size::bytes(rate.get()))));
     lines.push(match synced_ms {
         Some(ms) => format!("last synced {}: {}", size::minute(*ms), size::files(remains.files)),
         None => "not synced yet".to_owned(),

@@ -4,9 +4,11 @@
 //! - `laptop`: what its user types and sees
 //! - `databases`: SQLite, and what undo leaves out
 //! - `everyday`: edits, conflicts and real programs; `faults`: what must delete nothing; `service`: the watch in the background
+//! - `traffic`: how much is fetched, and how fast
 
 mod databases;
 mod everyday;
 mod faults;
 mod laptop;
 mod service;
+mod traffic;

@@ -70,6 +70,8 @@ pub(crate) struct ClusterState {
     /// The number of requests by queue server and queue.
     pub(crate) requests: BTreeMap<(String, v1::Queue), usize>,
     pub(crate) largest_read: usize,
+    /// Bytes of the chunks that the nodes have sent.
+    pub(crate) sent_bytes: usize,
     /// The number of requests that looked up one name or several.
     pub(crate) look_ups: usize,
     pub(crate) listings: usize,
@@ -112,6 +114,7 @@ impl ClusterState {
         let mut answer = BytesMut::from(heading(&lengths));
         for (hash, chunk) in hashes.iter().zip(&held) {
             answer.extend_from_slice(chunk);
+            self.sent_bytes += chunk.len();
             if self.flipped == Some((node, *hash)) {
                 *answer.last_mut().unwrap() ^= 1;
             }

@@ -40,6 +40,9 @@ pub struct Pairing {
     pub place: String,
     /// Patterns of what is not synced.
     pub exclude: Vec<String>,
+    /// The most bytes per second, in each direction.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub limit_rate: Option<std::num::NonZeroU64>,
 }
 
 /// The state folder of a local folder, whether or not it exists.

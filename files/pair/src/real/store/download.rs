@@ -104,6 +104,9 @@ impl Downloader<'_> {
         let Link { client, budget, progress, world, .. } = self.0;
         let _room = budget.room(wanted.record.size).await;
         let mut sink = FileSink::new(world, &wanted.into).map_err(convert_disk_error)?.without_sync();
+        if let Some(replaced) = &wanted.replaces {
+            sink = sink.with_older_copy(replaced);
+        }
         match client.get(&wanted.name, &mut sink, &**progress).await {
             Ok(got) if got.info.version == wanted.record.version => {
                 wanted.inherit_permissions().map_err(convert_disk_error)
