@@ -1,5 +1,6 @@
 //! Settings of the whole cluster.
 
+use gossamer_proto::history::LONG_KEEP_MS;
 use gossamer_proto::level::{self, Wish};
 use gossamer_proto::setting::{Setting, SettingError, TextSetting};
 use gossamer_proto::v1::{Configure, Configured, ReadSettings, SettingValue, SettingValues, task};
@@ -19,6 +20,15 @@ pub struct SettingInfo {
     pub text: String,
     /// Whether the value was set; otherwise it is the default.
     pub is_set: bool,
+    /// What [`Client::reset_setting`] gives a number, if the cluster tells.
+    pub default_value: Option<u64>,
+}
+
+impl SettingInfo {
+    /// Whether this is the default period of undo that gives way on filling disks.
+    pub fn gives_way(&self) -> bool {
+        self.key == Setting::Keep.key() && !self.is_set && self.value == LONG_KEEP_MS
+    }
 }
 
 /// Why settings cannot be read or set.
@@ -47,7 +57,13 @@ impl Client {
     pub async fn settings(&self) -> Result<Vec<SettingInfo>, SettingsError> {
         let read = task::Kind::ReadSettings(ReadSettings {});
         let values: SettingValues = self.query("read the settings", read).await?;
-        let info = |SettingValue { key, value, set, text }| SettingInfo { key, value, text, is_set: set };
+        let info = |SettingValue { key, value, set, text, default_value }| SettingInfo {
+            key,
+            value,
+            text,
+            is_set: set,
+            default_value,
+        };
         Ok(values.settings.into_iter().map(info).collect())
     }
 
@@ -55,35 +71,36 @@ impl Client {
     /// however often it is sent.
     pub async fn configure(&self, key: &str, value: u64) -> Result<(), SettingsError> {
         Setting::of_key(key)?.check(value)?;
-        self.change(key, value, String::new(), None).await
+        self.change(key, Configure { value, ..Configure::default() }).await
+    }
+
+    /// Gives a numeric setting its default again.
+    pub async fn reset_setting(&self, setting: Setting) -> Result<(), SettingsError> {
+        let reset = Configure { value: setting.default_value(), resets: true, ..Configure::default() };
+        self.change(setting.key(), reset).await
     }
 
     /// Sets a text setting (see [`TextSetting`]); an empty text unsets it.
     pub async fn configure_text(&self, setting: TextSetting, text: &str) -> Result<(), SettingsError> {
         setting.check(text)?;
-        self.change(setting.key(), 0, text.to_owned(), None).await
+        self.change(setting.key(), Configure { text: text.to_owned(), ..Configure::default() }).await
     }
 
     /// The same, but fails if the setting has a value by now.
     pub async fn configure_unset_text(&self, setting: TextSetting, text: &str) -> Result<(), SettingsError> {
-        self.change(setting.key(), 0, text.to_owned(), Some(String::new())).await
+        let if_text = Some(String::new());
+        self.change(setting.key(), Configure { text: text.to_owned(), if_text, ..Configure::default() }).await
     }
 
     /// Decides when the cluster may rise to the next [`level`].
     pub async fn configure_level(&self, wish: Wish) -> Result<(), SettingsError> {
-        self.change(level::KEY, 0, wish.name().to_owned(), None).await
+        self.change(level::KEY, Configure { text: wish.name().to_owned(), ..Configure::default() }).await
     }
 
-    async fn change(
-        &self,
-        key: &str,
-        value: u64,
-        text: String,
-        if_text: Option<String>,
-    ) -> Result<(), SettingsError> {
+    async fn change(&self, key: &str, change: Configure) -> Result<(), SettingsError> {
         let mut budget = self.budget(&*self.0.progress, format!("set {key}"));
         let operation = Some(self.operation(&mut budget).await?);
-        let configure = Configure { operation, key: key.to_owned(), value, text, if_text };
+        let configure = Configure { operation, key: key.to_owned(), ..change };
         self.ask_for::<Configured>(task::Kind::Configure(configure), &mut budget).await?;
         Ok(())
     }

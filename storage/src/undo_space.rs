@@ -1,4 +1,4 @@
-//! Keeps the chunk store informed of how much space undo could give back, and has it judge how much of that is needed (ADR 64).
+//! Keeps the chunk store informed of how much space undo could give back, and has it judge how much of that is needed (ADR 64, 139).
 //! Also tells it what mounts have reserved.
 
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::catalogue::Catalogue;
-use super::extents::{ChunkError, Chunks, Reservations};
+use super::extents::{ChunkError, Chunks, Filling, Reservations};
 
 /// Time between two judgements. A refused write waits for two of them.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -56,6 +56,9 @@ fn check(catalogue: &Catalogue, chunks: &Chunks, mut last: Measured) -> Result<M
         last = Measured { of: retained, rests_until: began + began.elapsed() * REST_FACTOR };
     }
     chunks.space.judge_shortfall()?;
+    if catalogue.keep_gives_way() {
+        Filling(&chunks.space).judge(catalogue.shortened_at())?;
+    }
     Ok(last)
 }
 

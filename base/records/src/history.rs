@@ -13,8 +13,11 @@ pub const MINUTE_MS: u64 = 60_000;
 pub const DAY_MS: u64 = 24 * 60 * MINUTE_MS;
 /// Milliseconds in an average year.
 pub const YEAR_MS: u64 = 365 * DAY_MS + DAY_MS / 4;
-/// How long undo retains a record in a new cluster.
-pub const DEFAULT_KEEP_MS: u64 = 3 * DAY_MS;
+/// How long undo retains a record by default in a cluster that was founded at level 3 or 4, and in MinIO mode. It is also the part of
+/// [`LONG_KEEP_MS`] that stays when the disks are filling.
+pub const SHORT_KEEP_MS: u64 = 3 * DAY_MS;
+/// How long undo retains a record by default in a cluster that was founded at [`LONG_UNDO`](crate::level::LONG_UNDO) or later.
+pub const LONG_KEEP_MS: u64 = 30 * DAY_MS;
 /// The longest that undo can retain a record.
 pub const MAX_KEEP_MS: u64 = 90 * DAY_MS;
 /// Maximum number of named snapshots. Every node keeps them in memory.
@@ -71,6 +74,16 @@ impl v1::FileRecord {
             executable: false,
         })
     }
+}
+
+/// Returns the bytes that the default period of undo should give up on disks of `total` bytes, which refuse writes below `reserve`.
+///
+/// It begins when 79 % are used, and then frees one percent more than that needs. On small disks it begins earlier, so that a tenth of the
+/// space above the reserve stays free.
+pub fn excess_bytes(total: u64, free: u64, reserve: u64) -> u64 {
+    let percent = total / 100;
+    let least_free = (21 * percent).max(reserve.saturating_add(total.saturating_sub(reserve) / 10));
+    if free < least_free { (least_free - free).saturating_add(percent).min(total) } else { 0 }
 }
 
 /// Returns the bucket of a name, without the slash.
@@ -160,6 +173,7 @@ impl v1::Shortening {
             Self::None => "",
             Self::LackOfSpace => ", for lack of space",
             Self::KeepRows => ", because of the setting keep-rows",
+            Self::FillingDisks => ", because the disks were nearly 80 % full",
         }
     }
 }

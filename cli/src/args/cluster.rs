@@ -228,7 +228,7 @@ pub(crate) enum ConfigAction {
     Set {
         /// Name of the setting
         key: String,
-        /// A number, word, duration (90s, 5m) or address; for registry-key, a file with the key. An empty value unsets an address or key
+        /// A number, word, duration (90s, 5m) or address; for registry-key, a file with the key. An empty value unsets an address or key, and `default` resets a number
         value: String,
         /// Do not ask before lowering `copies` or `keep`
         #[arg(long)]

@@ -298,7 +298,8 @@ mod tests {
             ("keep", 0, "0"),
             ("of-a-later-version", 7, "7"),
         ] {
-            let set = SetSetting { key: key.to_owned(), value, text: String::new(), if_text: None };
+            let set =
+                SetSetting { key: key.to_owned(), value, text: String::new(), if_text: None, resets: false };
             let command = Some(Command { operation: None, kind: Some(Kind::SetSetting(set)) });
             let row = Row::of(NotedChange { command, ..NotedChange::default() });
             assert_eq!(row.text(), format!("setting changed {key} {expected}"));

@@ -2,7 +2,7 @@
 
 pub(super) use gossamer_actions::settings::shown;
 use gossamer_actions::settings::{self, Row};
-use gossamer_client::SettingInfo;
+use gossamer_client::{Client, SettingInfo};
 use gossamer_proto::input::typed;
 use gossamer_proto::level::{self, Wish};
 use gossamer_proto::setting::{Setting, TextSetting};
@@ -13,6 +13,9 @@ use super::{client, copies, exposure, own_client};
 use crate::args::{Common, Config, ConfigAction};
 use crate::failure::{Failure, usage};
 use crate::show::{self, table};
+
+/// The value that resets a number.
+const DEFAULT: &str = "default";
 
 pub(super) async fn run(common: &Common, config: Config) -> Result<(), Failure> {
     match config.action {
@@ -59,6 +62,9 @@ async fn set(common: &Common, key: &str, value: &str, yes: bool) -> Result<(), F
         return set_text(common, setting, value).await;
     }
     let setting = Setting::of_key(key).map_err(usage)?;
+    if value == DEFAULT {
+        return reset(common, setting, yes).await;
+    }
     let number = settings::parse_number(setting, value)?;
     let client = client(common).await?;
     match setting {
@@ -67,8 +73,29 @@ async fn set(common: &Common, key: &str, value: &str, yes: bool) -> Result<(), F
         _ => {}
     }
     client.configure(key, number).await?;
-    let info = SettingInfo { key: key.to_owned(), value: number, text: String::new(), is_set: true };
+    let info = SettingInfo {
+        key: key.to_owned(),
+        value: number,
+        text: String::new(),
+        is_set: true,
+        default_value: None,
+    };
     print_changed(common, &Row::of(info))
+}
+
+async fn reset(common: &Common, setting: Setting, yes: bool) -> Result<(), Failure> {
+    let client = client(common).await?;
+    if setting == Setting::Keep && !yes {
+        let default_ms = read_one(&client, setting).await?.default_value;
+        keep::confirm_for_cluster(&client, default_ms.unwrap_or_else(|| setting.default_value())).await?;
+    }
+    client.reset_setting(setting).await?;
+    print_changed(common, &Row::of(read_one(&client, setting).await?))
+}
+
+async fn read_one(client: &Client, setting: Setting) -> Result<SettingInfo, Failure> {
+    let info = client.settings().await?.into_iter().find(|info| info.key == setting.key());
+    info.ok_or_else(|| usage(format!("this cluster does not know {} yet", setting.key())))
 }
 
 async fn set_text(common: &Common, setting: TextSetting, value: &str) -> Result<(), Failure> {
@@ -91,7 +118,8 @@ async fn set_text(common: &Common, setting: TextSetting, value: &str) -> Result<
         }
     }
     let (key, is_set) = (setting.key().to_owned(), !text.is_empty());
-    let row = Row::of(SettingInfo { key, value: 0, text: without_password(&text), is_set });
+    let row =
+        Row::of(SettingInfo { key, value: 0, text: without_password(&text), is_set, default_value: None });
     print_changed(common, &row)
 }
 

@@ -1,5 +1,6 @@
 //! Reads and changes what each bucket retains.
 
+use gossamer_proto::history::SHORT_KEEP_MS;
 use gossamer_proto::v1::{self, Code, Failure, history_change, read_history};
 
 use super::SetBucket;
@@ -14,6 +15,8 @@ pub struct Bucket {
     pub history: v1::BucketHistory,
     /// How long undo retains a record, by the setting of the bucket or else of the cluster.
     pub keep_ms: u64,
+    /// The part of `keep_ms` that stays when the disks near 80 %. It is less only under the default of a new cluster.
+    pub min_keep_ms: u64,
     /// The setting of the cluster.
     pub default_keep_ms: u64,
     /// The last log entry when this was read. Changes that are made afterwards are undone `since` this index.
@@ -78,6 +81,8 @@ fn buckets(page: v1::BucketHistories) -> impl Iterator<Item = Bucket> {
     page.buckets.into_iter().map(move |v1::NamedBucket { name, history }| {
         let history = history.unwrap_or_default();
         let keep_ms = history.keep_ms.unwrap_or(page.keep_ms);
-        Bucket { name, history, keep_ms, default_keep_ms: page.keep_ms, index: page.index }
+        let gives_way = page.keep_gives_way && history.keep_ms.is_none();
+        let min_keep_ms = if gives_way { SHORT_KEEP_MS } else { keep_ms };
+        Bucket { name, history, keep_ms, min_keep_ms, default_keep_ms: page.keep_ms, index: page.index }
     })
 }

@@ -103,6 +103,7 @@ async fn change_setting(
             key: TextSetting::Shares.key().to_owned(),
             value: 0,
             text: shares.to_string(),
+            resets: false,
             if_text: Some(stored),
         };
         match client.ask(task::Kind::Configure(configure), &mut budget).await {

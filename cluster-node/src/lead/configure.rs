@@ -38,8 +38,22 @@ pub(super) async fn configure(lead: &Lead, task: v1::Configure, term: u64) -> An
     {
         return refusal.into();
     }
-    let set =
-        v1::SetSetting { key: task.key.clone(), value: task.value, text: task.text, if_text: task.if_text };
+    let mut set = v1::SetSetting {
+        key: task.key.clone(),
+        value: task.value,
+        text: task.text,
+        if_text: task.if_text,
+        resets: false,
+    };
+    // In an upgraded cluster, an unset `keep` would turn undo off.
+    let founded_at = lead.node.catalogue.founded_at();
+    if task.resets
+        && founded_at >= level::LONG_UNDO
+        && let Ok(setting) = Setting::of_key(&task.key)
+    {
+        set.resets = true;
+        set.value = setting.default_in(founded_at);
+    }
     let command = v1::Command { operation: Some(operation), kind: Some(command::Kind::SetSetting(set)) };
     match lead.node.proposer.propose(command, term).await {
         Ok(Applied::Configured) => {

@@ -130,6 +130,7 @@ impl Server {
             buckets: page.map(|(name, history)| v1::NamedBucket { name, history: Some(history) }).collect(),
             more: visible.next().is_some(),
             keep_ms: self.node.catalogue.setting(Setting::Keep),
+            keep_gives_way: self.node.catalogue.keep_gives_way(),
             index: self.node.catalogue.applied().at.map_or(0, |at| at.index),
             last_purge: self.node.catalogue.last_purge(),
         })

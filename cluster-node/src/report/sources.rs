@@ -25,6 +25,7 @@ use crate::storage::catalogue::nodes::Nodes;
 use crate::storage::catalogue::past::Reach;
 use crate::storage::catalogue::quotas::Quotas;
 use crate::storage::disks::Disks;
+use crate::storage::extents::Filling;
 use crate::storage::kv::backend::BackendError;
 use crate::storage::position::Position;
 use crate::storage::scrub;
@@ -216,6 +217,7 @@ impl Sources {
             folders: cached.folders.clone(),
             folder_created_ms: cached.folder_created_ms,
             freeing_bytes: outlook.freeing_bytes,
+            excess_bytes: Filling(&node.chunks.space).excess_bytes(node.catalogue.shortened_at()),
             needs_collect: outlook.needs_collect || node.chunks.index.bulk_room().bulk_space().needs_collect,
             share: has_rows.then(|| node.spread.share()),
             spread: node.spread.summary().filter(|_| view.leading),
@@ -314,7 +316,8 @@ impl Sources {
     }
 
     fn history(&self, cached: &CachedValues) -> HistoryReport {
-        let Reach { horizon_ms, undo_buckets, shortened_buckets, shortened_to_ms } = cached.reach;
+        let Reach { horizon_ms, has_given_way, undo_buckets, shortened_buckets, shortened_to_ms } =
+            cached.reach;
         let keep_ms = self.node.catalogue.setting(Setting::Keep);
         let kept_since_ms = self.node.world.clock.unix_ms().saturating_sub(keep_ms).max(horizon_ms);
         HistoryReport {
@@ -331,6 +334,7 @@ impl Sources {
             undo_buckets,
             shortened_buckets,
             shortened_to_ms,
+            has_given_way,
         }
     }
 

@@ -163,7 +163,8 @@ impl Plan {
             "" => self.client.bucket_histories().await?,
             folder => vec![self.client.bucket_history(bucket_of(folder)).await?],
         };
-        let reaches = buckets.iter().map(|bucket| Duration::from_millis(bucket.keep_ms));
+        // A snapshot never gives way to filling disks. When it ends, undo takes over its records.
+        let reaches = buckets.iter().map(|bucket| Duration::from_millis(bucket.min_keep_ms));
         let lifetime = reaches.fold(MIN_SNAPSHOT_LIFETIME, Duration::max);
         let name = format!("before-rollback-{}", self.client.last_index().await?);
         self.client.add_snapshot(&name, &self.folder, Some(lifetime)).await?;

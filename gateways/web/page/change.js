@@ -175,7 +175,7 @@ export function remove(items, done) {
   const names = items.map((item) => item.name);
   const outlook = el('p.outlook', {});
   const retained = retainedFor(names);
-  retained.then((ms) => { outlook.textContent = prospect(ms); });
+  retained.then((period) => { outlook.textContent = prospect(period); });
   // What is written while the question is open stays.
   const asked = request('GET', `/api/retained${query({ name: names[0] })}`).catch(() => ({}));
   /** @type {string | undefined} */
@@ -197,7 +197,7 @@ export function remove(items, done) {
       if (linked.length) {
         open('Links stay', el('p', {}, `The links to ${[...new Set(linked)].join(', ')} work for whatever is stored there later, until they are ended.`));
       }
-      if (since && await retained) offerUndo(names, since, done);
+      if (since && (await retained).ms) offerUndo(names, since, done);
     },
   }, done);
   dialog.addEventListener('close', () => counting.abort());

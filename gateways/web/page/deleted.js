@@ -15,20 +15,22 @@ const NAMES_PER_REQUEST = 1000;
 
 /**
  * @param {string[]} names
- * @returns {Promise<number>} for how many ms all of them can be brought back after a deletion
+ * @returns {Promise<{ms: number, minMs: number}>} for how long all of them can be brought back after a deletion, and how long on filling disks
  */
 export async function retainedFor(names) {
   const buckets = new Set(names.map((name) => name.slice(0, name.indexOf('/') + 1)));
-  const all = await Promise.all([...buckets].map((name) => ask('GET', `/api/retained${query({ name })}`).catch(() => ({ keep_ms: 0 }))));
-  return Math.min(...all.map((bucket) => (bucket.versioning ? Infinity : bucket.keep_ms)));
+  const all = await Promise.all([...buckets].map((name) => ask('GET', `/api/retained${query({ name })}`).catch(() => ({ keep_ms: 0, min_keep_ms: 0 }))));
+  const shortest = (field) => Math.min(...all.map((bucket) => (bucket.versioning ? Infinity : bucket[field])));
+  return { ms: shortest('keep_ms'), minMs: shortest('min_keep_ms') };
 }
 
 /**
- * @param {number} ms as from `retainedFor`
+ * @param {{ms: number, minMs: number}} retained as from `retainedFor`
  * @returns {string}
  */
-export function prospect(ms) {
+export function prospect({ ms, minMs }) {
   if (!ms) return 'They are deleted on every machine, and this cannot be undone.';
+  if (minMs < ms) return `They can be brought back for ${span(ms / 1000)}. When the disks near 80 %, that may shrink to ${span(minMs / 1000)}.`;
   return ms === Infinity ? 'They stay as old versions.' : `They can be brought back for ${span(ms / 1000)}, unless the disks get full.`;
 }
 

@@ -35,6 +35,7 @@ impl Page {
         session.check_owner()?;
         match Change::parse(name, &request.value.unwrap_or_default())? {
             Change::Number(value) => session.client.configure(name, value).await?,
+            Change::Reset(setting) => session.client.reset_setting(setting).await?,
             Change::Text(setting, text) => session.client.configure_text(setting, &text).await?,
         }
         Ok(status(StatusCode::NO_CONTENT))

@@ -11,13 +11,14 @@ use std::time::Duration;
 
 use gossamer_client::{AskError, Client, Kind, Login, SettingsError};
 use gossamer_proto::health::heard;
+use gossamer_proto::history::SHORT_KEEP_MS;
 use gossamer_proto::identity::token::{NameError, Token};
 use gossamer_proto::identity::trust::Trust;
 use gossamer_proto::level;
 use gossamer_proto::report::outage::leader;
 use gossamer_proto::rights::{EVERYTHING, Rights};
 use gossamer_proto::serving::exposure::Exposure;
-use gossamer_proto::setting::{OFF, ON, PLAIN_LAN, TLS_LAN, TextSetting};
+use gossamer_proto::setting::{OFF, ON, PLAIN_LAN, Setting, TLS_LAN, TextSetting};
 use gossamer_proto::transport::channel::Channels;
 use gossamer_s3::{Server, import};
 use tokio::sync::watch;
@@ -134,6 +135,7 @@ impl Setup {
                 {
                     until("the other hosts to join", || cluster.has_spare(hosts.count())).await?;
                 }
+                cluster.shorten_undo().await?;
                 cluster.store(&self.mode.settings, &self.defaults).await?;
                 let access_keys = RootAccessKeys::new(&cluster.config.world, &self.dir);
                 cluster.set_root(root, &access_keys).await?;
@@ -239,6 +241,17 @@ impl Cluster {
         }
         for (setting, value) in defaults.iter().filter(|(setting, _)| !stored.contains_key(setting)) {
             self.client.configure_text(*setting, value).await?;
+        }
+        Ok(())
+    }
+
+    /// MinIO frees the space of a deleted object at once, and its users size their disks accordingly. A cluster that was already in use
+    /// keeps its period.
+    async fn shorten_undo(&self) -> Result<(), SettingsError> {
+        let mut settings = self.client.settings().await?.into_iter();
+        let is_long = settings.any(|info| info.key == Setting::Keep.key() && info.gives_way());
+        if is_long && !self.has_root_key().await? && self.client.bucket_histories().await?.is_empty() {
+            self.client.configure(Setting::Keep.key(), SHORT_KEEP_MS).await?;
         }
         Ok(())
     }

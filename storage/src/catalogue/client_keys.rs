@@ -383,9 +383,13 @@ impl ClientKeys {
                 self.check(by, Rights::WRITE, name).and_then(|()| self.check(by, Rights::READ, name))
             }
             Some(Kind::Amend(amend)) => self.check(by, Rights::WRITE, &amend.name),
-            Some(Kind::DropLost(_) | Kind::TrimUndo(_) | Kind::TrimSnapshot(_) | Kind::TrimTimeline(_)) => {
-                Err(Missing::Token)
-            }
+            Some(
+                Kind::DropLost(_)
+                | Kind::TrimUndo(_)
+                | Kind::ShortenUndo(_)
+                | Kind::TrimSnapshot(_)
+                | Kind::TrimTimeline(_),
+            ) => Err(Missing::Token),
         }
     }
 

@@ -290,6 +290,16 @@ impl Catalogue {
         self.head().setting(setting)
     }
 
+    /// Returns whether the setting `keep` is the default that gives way on filling disks (ADR 139).
+    pub fn keep_gives_way(&self) -> bool {
+        self.head().keep_gives_way()
+    }
+
+    /// Returns the entry in which undo last gave way to filling disks, or 0.
+    pub fn shortened_at(&self) -> u64 {
+        self.head().globals.shortened_at
+    }
+
     /// Returns a setting's text, which is empty if it was not set.
     pub fn text(&self, setting: TextSetting) -> String {
         self.head().settings.texts.get(&setting).cloned().unwrap_or_default()

@@ -86,7 +86,7 @@ pub use inventory::take_inventory;
 pub use payload::Payload;
 pub use search::absent_from;
 pub(crate) use space::Urgency;
-pub use space::{Outlook, Reservations, Shortfall, Space, UndoAccount};
+pub use space::{Filling, Outlook, Reservations, Shortfall, Space, UndoAccount};
 pub(crate) use walk::surplus_in;
 
 /// Why a chunk could not be stored, read or made durable.

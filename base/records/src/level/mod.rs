@@ -139,6 +139,9 @@ pub const FAR_REPLICAS: u32 = 5;
 /// The first level at which there are [transactions](crate::transaction).
 pub const TRANSACTIONS: u32 = 5;
 
+/// The first level at which a new cluster has thirty days of undo, which give way on filling disks (ADR 139).
+pub const LONG_UNDO: u32 = 5;
+
 /// What is new in a level, and the rules that are valid in it.
 #[derive(Debug)]
 pub struct Level {
@@ -393,6 +396,10 @@ pub const LEVELS: &[Level] = &[
             // Mirrors.
             ("Mirror", &[330]),
             ("Progress", &[330]),
+            // Thirty days of undo.
+            ("HistoryChange", &[490]),
+            ("SetSetting", &[490]),
+            ("ShortenUndo", &[1, 2, 3]),
             // Makers of keys.
             ("AddKey", &[350, 351, 352]),
             ("AdoptKey", &[1, 2]),

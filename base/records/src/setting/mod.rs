@@ -12,6 +12,7 @@ use std::fmt;
 pub use entry::{Allowed, DefaultText, Entry, Form, Number, Secrecy, Text, Unit};
 pub use table::{Setting, TextSetting};
 
+use crate::history::LONG_KEEP_MS;
 use crate::{level, share};
 
 /// The value of [`TextSetting::Chunks`] while none is set.
@@ -128,9 +129,18 @@ impl Setting {
         known.ok_or_else(|| SettingError::Unknown(key.chars().take(64).collect()))
     }
 
-    /// The value while none is set.
+    /// The value while none is set, as far as it does not depend on the cluster.
     pub fn default_value(self) -> u64 {
         self.entry().value.default
+    }
+
+    /// The default in a cluster that was founded at this level.
+    pub fn default_in(self, founded_at: u32) -> u64 {
+        if self == Setting::Keep && founded_at >= level::LONG_UNDO {
+            LONG_KEEP_MS
+        } else {
+            self.default_value()
+        }
     }
 
     /// Refuses a value that the setting cannot have at the highest level.

@@ -9,7 +9,7 @@ use super::entry::DefaultText::{Always, ByAge, ClusterName, Empty};
 use super::entry::Secrecy::{Password, Public, Secret};
 use super::entry::{Entry, Form, Number, Text, Unit};
 use super::{ENCRYPTED_CHUNKS, KEYS_FOR_TOPICS, OFF, ON, OPEN_TOPICS, PLAIN_CHUNKS, PLAIN_LAN, TLS_LAN};
-use crate::history::{DEFAULT_KEEP_MS, MAX_KEEP_MS, YEAR_MS};
+use crate::history::{MAX_KEEP_MS, SHORT_KEEP_MS, YEAR_MS};
 use crate::limits::VOTER_TARGET;
 
 const MACHINES: &str = "Machines and copies";
@@ -86,10 +86,11 @@ declare_settings! {
             unit: Unit::Rate, default: 200 << 20, allowed: AtLeast(1 << 20),
             refusal: "scrub-rate must be at least 1MiB, or a large disk would take weeks",
         }
+        // New clusters have a longer default: see `Setting::default_in`.
         Keep {
             key: "keep", group: HISTORY, level: 3,
             help: "how long deleted and replaced files can be restored; 0 turns undo off",
-            unit: Unit::Retention, default: DEFAULT_KEEP_MS, allowed: AtMost(MAX_KEEP_MS),
+            unit: Unit::Retention, default: SHORT_KEEP_MS, allowed: AtMost(MAX_KEEP_MS),
             refusal: "keep is at most 90d; a snapshot or S3 versioning retains files for longer",
         }
         KeepRows {

@@ -21,6 +21,8 @@ use crate::show::{self, size, table, tell};
 struct Row {
     bucket: String,
     keep_ms: u64,
+    /// What stays of that when the disks near 80 %.
+    min_keep_ms: u64,
     keep_is_default: bool,
     versioning: &'static str,
     lock: String,
@@ -117,12 +119,13 @@ fn print(common: &Common, buckets: impl IntoIterator<Item = Bucket>) -> Result<(
 }
 
 impl Row {
-    fn of(Bucket { name, history, keep_ms, .. }: Bucket) -> Row {
+    fn of(Bucket { name, history, keep_ms, min_keep_ms, .. }: Bucket) -> Row {
         let (retained, bytes) =
             (history.retained.unwrap_or_default(), |usage: Option<Usage>| usage.unwrap_or_default().bytes);
         Row {
             bucket: name,
             keep_ms,
+            min_keep_ms,
             keep_is_default: history.keep_ms.is_none(),
             versioning: versioning(history.versioning()),
             lock: lock::of_bucket(history.locking),
@@ -133,7 +136,13 @@ impl Row {
     }
 
     fn cells(self) -> Vec<String> {
-        let keep = size::retention(self.keep_ms) + if self.keep_is_default { " (default)" } else { "" };
+        let mut keep = size::retention(self.keep_ms);
+        if self.min_keep_ms < self.keep_ms {
+            keep = format!("{} to {keep}", size::retention(self.min_keep_ms));
+        }
+        if self.keep_is_default {
+            keep += " (default)";
+        }
         let sizes = [self.undo_bytes, self.snapshot_bytes, self.version_bytes].map(size::bytes);
         [self.bucket + "/", keep, self.versioning.to_owned(), self.lock].into_iter().chain(sizes).collect()
     }

@@ -46,6 +46,8 @@ struct Record {
     entry: ListedVersion,
     /// When undo releases it at the latest, if undo retains it.
     until_ms: Option<u64>,
+    /// Whether it gives way before that when the disks are filling.
+    may_end_sooner: bool,
 }
 
 pub(crate) async fn run(common: &Common, client: &Client, ls: &Ls, prefix: &str) -> Result<(), Failure> {
@@ -83,7 +85,8 @@ async fn print(common: &Common, client: &Client, ls: &Ls, mut list: ListHistory)
             };
             let ending = entry.ending.as_ref().filter(|_| entry.retainer() == Retainer::Undo);
             let until_ms = ending.map(|ending| ending.unix_ms.saturating_add(bucket.keep_ms));
-            let record = Record { info, entry, until_ms };
+            let record =
+                Record { info, entry, until_ms, may_end_sooner: bucket.min_keep_ms < bucket.keep_ms };
             if common.json { out.json(&record.row()) } else { out.line(&record.line(ls)) }?;
             last_bucket = Some(bucket);
         }
@@ -97,7 +100,7 @@ async fn print(common: &Common, client: &Client, ls: &Ls, mut list: ListHistory)
 
 impl Record {
     fn row(&self) -> Row<'_> {
-        let Record { info, entry, until_ms } = self;
+        let Record { info, entry, until_ms, .. } = self;
         let ending = entry.ending.as_ref();
         Row {
             file: info.into(),
@@ -126,12 +129,13 @@ impl Record {
 
     fn line(&self, ls: &Ls) -> String {
         let (row, Info { name, version, .. }) = (self.row(), &self.info);
+        let latest = if self.may_end_sooner { " at most" } else { "" };
         let retainer = [
             row.retained_by.map(str::to_owned),
             row.snapshot.map(str::to_owned),
             match row.unfinished {
                 true => Some("(unfinished)".to_owned()),
-                false => self.until_ms.map(|until_ms| format!("until {}", size::minute(until_ms))),
+                false => self.until_ms.map(|until_ms| format!("until {}{latest}", size::minute(until_ms))),
             },
             row.lock.map(|lock| format!("({})", lock.text())),
         ];
@@ -149,6 +153,7 @@ impl Record {
                 "{version:>WORD_WIDTH$}  {time}  {size:>width$}  {by:WORD_WIDTH$}  {state:WORD_WIDTH$}"
             ),
         };
-        format!("{first}  {retainer:RETAINER_WIDTH$}  {name}")
+        let retainer_width = RETAINER_WIDTH + latest.len();
+        format!("{first}  {retainer:retainer_width$}  {name}")
     }
 }

@@ -86,7 +86,7 @@ fn safeguards_of_a_renamed_bucket() {
     owner.put("h2", "old/a/f", 1, 100);
     for line in [
         "quota set old/ --size 1GiB",
-        "bucket old/ --keep 30d",
+        "bucket old/ --keep 60d",
         "snapshot schedule add old-a old/a/ --every 1d --keep-daily 7",
     ] {
         types(&owner, line).ok();
@@ -99,7 +99,7 @@ fn safeguards_of_a_renamed_bucket() {
     types(&owner, "mv -r old/ new/").ok();
     owner.check("h2", "new/a/f", 1, 100);
     assert_eq!(types(&owner, "quota ls new/ --json").ok().json()[0]["max_bytes"], 1 << 30);
-    assert_eq!(types(&owner, "bucket new/ --json").ok().json()[0]["keep_ms"], 30 * 86_400_000u64);
+    assert_eq!(types(&owner, "bucket new/ --json").ok().json()[0]["keep_ms"], 60 * 86_400_000u64);
     let schedules = types(&owner, "snapshot schedule ls --json").ok().json();
     assert!(schedules.len() == 1 && schedules[0]["folder"] == "new/a/", "{schedules:?}");
 }

@@ -1,5 +1,6 @@
 //! Undo, rollback, snapshots and `--at`.
 
+mod filling;
 mod keys;
 mod moments;
 mod rollback;

@@ -25,7 +25,7 @@ fn of_a_bucket() {
     assert_eq!(user.types("cat worm/a").ok().text(), "locked");
     user.types("bucket worm/ --versioning suspended").exit(6);
     let changed = user.types("bucket worm/ --keep default --lock off --json").ok().json().remove(0);
-    assert!(changed["keep_ms"] == 259_200_000 && changed["lock"] == "on", "{changed}");
+    assert!(changed["keep_ms"] == 2_592_000_000_u64 && changed["lock"] == "on", "{changed}");
     assert!(user.types("bucket --json").ok().json().contains(&changed));
 }
 

@@ -86,6 +86,7 @@ fn one_server() {
     assert_eq!(sign_in(&lab, PASSWORD), 429);
 
     let clients = Clients::new(&lab, token.to_string());
+    assert_eq!(clients.run("h4", &["config", "get", "keep"]).ok().text(), "3d\n");
     clients.run("h4", &["config", "set", "s3-origins", "https://app.test"]).ok();
     let made = clients.add_key("h4", &["made", "--read", "log/"]);
     clients.run("h4", &["key", "adopt", "made", "--maker", "minio-root"]).ok();

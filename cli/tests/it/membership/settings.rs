@@ -61,7 +61,7 @@ fn survive_everything() {
         ("replace-after", Some(90_000)),
         ("scrub-every", Some(2_592_000_000)),
         ("scrub-rate", Some(200 << 20)),
-        ("keep", Some(259_200_000)),
+        ("keep", Some(2_592_000_000)),
         ("keep-rows", Some(10_000_000)),
         ("compliance-max", Some(315_576_000_000)),
         ("copies", Some(0)),

@@ -30,7 +30,7 @@ def undoes(page):
 
     page.get_by_label("Select old").check()
     press(page, "Delete")
-    shown(page, "brought back for 3 days")
+    shown(page, "brought back for 30 days")
     press(page, "Delete 1 file")
     press(page, "Undo")
     shown(page, "1 file is back")

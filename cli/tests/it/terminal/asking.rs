@@ -43,11 +43,11 @@ fn before_undo_is_shortened() {
     let keep_ms = || user.run(&["bucket", "asked-keep/", "--json"]).ok().json()[0]["keep_ms"].clone();
 
     answered(&["config", "set", "keep", "3min"], "n\n", "let undo reach back only 3min, and drop up to", 1);
-    assert_eq!(keep_ms(), 3 * 86_400_000);
-    let longer = user.command(&["bucket", "asked-keep/", "--keep", "30d"]);
-    assert_eq!(Terminal::start(&longer).wait_for_exit().0, 0);
-    answered(&["bucket", "asked-keep/", "--keep", "default"], "\n", "only 3d, and drop up to 1 version", 1);
     assert_eq!(keep_ms(), 30 * 86_400_000_u64);
+    let longer = user.command(&["bucket", "asked-keep/", "--keep", "60d"]);
+    assert_eq!(Terminal::start(&longer).wait_for_exit().0, 0);
+    answered(&["bucket", "asked-keep/", "--keep", "default"], "\n", "only 30d, and drop up to 1 version", 1);
+    assert_eq!(keep_ms(), 60 * 86_400_000_u64);
     answered(&["bucket", "asked-keep/", "--keep", "off"], "y\n", "drop 1 version (5 B)", 0);
     assert_eq!(keep_ms(), 0);
 }

@@ -124,6 +124,7 @@ fn check(kind: &Kind) -> Result<(), Invalid> {
         Kind::RemoveSnapshot(_) | Kind::RenewSnapshot(_) | Kind::DropLost(_) => {}
         Kind::TrimUndo(_)
         | Kind::TrimSnapshot(_)
+        | Kind::ShortenUndo(_)
         | Kind::TrimTimeline(_)
         | Kind::TakeScheduled(_)
         | Kind::PruneScheduled(_)

@@ -3,15 +3,20 @@
 //! # Layout
 //! - `change`: proposes the changes that clients ask for; `lost`: finds records whose content no member has
 //! - `expiry`: releases what has had its time; `room`: lets undo give way on full disks
+//! - `filling`: shortens its default period before they are full
 //! - `schedules`: takes and prunes snapshots
 
 mod change;
 mod expiry;
+mod filling;
 pub(super) mod lost;
 mod room;
 mod schedules;
 
+use std::time::Duration;
+
 use gossamer_proto::v1::{self, command, history_change::Kind, outcome};
+use tokio::time::sleep;
 
 use super::Lead;
 use crate::raft::ProposeError;
@@ -20,6 +25,9 @@ use crate::storage::catalogue::Applied;
 use crate::storage::extents::ChunkError;
 use crate::storage::kv::backend::BackendError;
 pub(super) use change::change;
+
+/// Time between two checks whether the chunks of a large file have lost their references.
+const DEREFERENCE_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Why old records were not released. It is tried again.
 #[derive(Debug, thiserror::Error)]
@@ -54,4 +62,13 @@ async fn propose(lead: &Lead, kind: Kind, term: u64) -> Result<v1::Released, Pro
 /// The change that releases the oldest records of a bucket before their time.
 fn early_trim(bucket: &str, at_least: v1::Usage) -> Kind {
     Kind::TrimUndo(v1::TrimUndo { bucket: bucket.to_owned(), upto: 0, at_least: Some(at_least) })
+}
+
+/// Waits until the chunks of the records that were released count among the released bytes.
+async fn wait_for_dereferencing(lead: &Lead) -> Result<(), TrimError> {
+    while lead.read(|_, chunks| chunks.index.is_dereferencing()).await? {
+        lead.node.chunks.index.suspend_deferring();
+        sleep(DEREFERENCE_POLL_INTERVAL).await;
+    }
+    Ok(())
 }

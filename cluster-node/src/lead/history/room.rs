@@ -3,16 +3,17 @@
 //! # Invariants
 //! - Nothing is released for a node that writes can do without, or if everything together would not be enough.
 //! - Temporary snapshots end only when undo has nothing left. Named ones and S3 versions are never touched.
-//! - No clock is asked.
+//! - What may give way to [`filling`] disks goes first. Apart from that, no clock is asked.
 
 use std::cmp::Reverse;
 use std::time::Duration;
 
 use gossamer_proto::report::disk::{self, DiskState};
 use gossamer_proto::v1::{self, NodeReport, history_change::Kind};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
-use super::{TrimError, early_trim, propose};
+use super::filling::{self, Filling};
+use super::{TrimError, early_trim, propose, wait_for_dereferencing};
 use crate::lead::Lead;
 
 /// Time between two checks while clients write.
@@ -25,18 +26,20 @@ const MARGIN_DIVISOR: u64 = 20;
 const MIN_MARGIN_BYTES: u64 = 64 << 20;
 /// The largest such margin.
 const MAX_MARGIN_BYTES: u64 = 20 << 30;
-/// Time between two checks whether the chunks of a large file have lost their references.
-const DEREFERENCE_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Runs for ever.
 pub(super) async fn run(lead: &Lead) {
     let (mut checked, mut led) = (Instant::now(), 0);
     // The term and the entry up to which this node has released. Reports from before it ask for what they are about to get.
     let mut released = (0, 0);
+    let mut filling = Filling::new();
     loop {
         lead.pause(CHECK_INTERVAL).await;
         let Some(term) = lead.leading_term() else { continue };
         if released.0 != term {
+            released = (term, applied_index(lead));
+        }
+        if Box::pin(filling.check(lead, term)).await {
             released = (term, applied_index(lead));
         }
         let v1::Retained { undo, snapshots, .. } = lead.node.catalogue.retained();
@@ -115,6 +118,10 @@ async fn release(lead: &Lead, mut bytes: u64, term: u64) -> Result<(), TrimError
     }
     let margin = (lead.reporter.latest().borrow().stored_bytes / MARGIN_DIVISOR)
         .clamp(MIN_MARGIN_BYTES, MAX_MARGIN_BYTES);
+    if Box::pin(filling::shorten(lead, bytes + margin, term)).await? > 0 {
+        // The next check shows whether that was enough.
+        return Ok(());
+    }
     let mut buckets: Vec<_> = releasable.undo.into_iter().filter(|(_, held)| *held > 0).collect();
     buckets.sort_by_key(|(_, held)| Reverse(*held));
     for (bucket, held) in buckets {
@@ -143,10 +150,7 @@ async fn trim(lead: &Lead, bucket: &str, bytes: u64, margin: u64, term: u64) -> 
     loop {
         let at_least = v1::Usage { records: 0, bytes: bytes + margin - freed };
         let released = propose(lead, early_trim(bucket, at_least), term).await?;
-        while lead.read(|_, chunks| chunks.index.is_dereferencing()).await? {
-            lead.node.chunks.index.suspend_deferring();
-            sleep(DEREFERENCE_POLL_INTERVAL).await;
-        }
+        wait_for_dereferencing(lead).await?;
         freed = lead.node.chunks.index.released_bytes() - before;
         let is_empty = released.dropped.unwrap_or_default().bytes < at_least.bytes;
         let is_done = if released.more { freed >= bytes + margin } else { freed >= bytes || is_empty };

@@ -37,6 +37,8 @@ struct Undo {
     keep_ms: u64,
     /// How far back it reaches in buckets that follow that setting and were not shortened.
     since_ms: Option<u64>,
+    /// Whether that is less far than the setting says, because the disks were filling.
+    has_given_way: bool,
     records: u64,
     bytes: u64,
     /// Number of buckets in which it has given way, and how far back it reaches in all of them.
@@ -69,6 +71,7 @@ impl History {
             undo: Undo {
                 keep_ms: history.keep_ms,
                 since_ms: (history.keep_ms > 0 && history.begins_ms > 0).then_some(history.begins_ms),
+                has_given_way: history.has_given_way,
                 records: undo.records,
                 bytes: undo.bytes,
                 shortened_buckets: history.shortened_buckets,
@@ -107,6 +110,10 @@ impl History {
             _ if keep_ms == 0 && own_buckets == 0 => format!("off; {TURN_ON}"),
             _ if keep_ms == 0 => format!("only in {}; {}", buckets(own_buckets), up_to(bytes)),
             None => format!("on; {}", up_to(bytes)),
+            Some(since_ms) if self.undo.has_given_way => {
+                let why = Shortening::FillingDisks.clause();
+                format!("back to {}; {} (shortened{why})", self.moment(since_ms), up_to(bytes))
+            }
             Some(since_ms) => format!("back to {}; {}", self.moment(since_ms), up_to(bytes)),
         };
         let mut facts = vec![("undo", undo + &self.shortened().unwrap_or_default())];

@@ -7,6 +7,10 @@ use serde::Serialize;
 
 use super::shown;
 
+/// Replaces the usual explanation of `keep` while it has the default of a new cluster.
+const GIVING_WAY: &str =
+    "how long deleted and replaced files can be restored; down to 3d when the disks near 80 %";
+
 /// A setting in JSON. Fields are only ever added.
 #[derive(Serialize)]
 pub struct Row {
@@ -42,11 +46,12 @@ impl Row {
         }
         // A setting that only a later version knows is shown as a plain number.
         let known = Setting::of_key(&info.key).ok();
+        let help = known.map_or("unknown to this version", |setting| setting.entry().help);
         Row {
             value: known.map_or_else(|| info.value.to_string(), |setting| shown(setting, info.value)),
             number: Some(info.value),
             is_default: !info.is_set,
-            explanation: known.map_or("unknown to this version", |setting| setting.entry().help),
+            explanation: if info.gives_way() { GIVING_WAY } else { help },
             key: info.key,
         }
     }
@@ -85,7 +90,8 @@ impl FormField {
         } else if let Ok(setting) = Setting::of_key(&info.key) {
             group = setting.entry().group;
             // The cluster knows better: in an upgraded one, undo is off until it is turned on.
-            default = shown(setting, if info.is_set { setting.default_value() } else { info.value });
+            let after_reset = info.default_value.unwrap_or_else(|| setting.default_value());
+            default = shown(setting, if info.is_set { after_reset } else { info.value });
             if let Allowed::OneOf(numbers) = setting.entry().value.allowed {
                 values = numbers.iter().map(|number| shown(setting, *number)).collect();
             }
@@ -103,7 +109,13 @@ mod tests {
     #[test]
     fn fields_of_the_page() {
         let describe = |key: &str, is_set| {
-            let info = SettingInfo { key: key.to_owned(), value: 0, text: String::new(), is_set };
+            let info = SettingInfo {
+                key: key.to_owned(),
+                value: 0,
+                text: String::new(),
+                is_set,
+                default_value: None,
+            };
             let field = FormField::of(info, &Settings::default());
             format!("{}: {} ({}) [{}]", field.group, field.value, field.default, field.values.join(" "))
         };

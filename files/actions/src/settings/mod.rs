@@ -16,6 +16,8 @@ use crate::{Error, usage};
 pub enum Change {
     /// The value of a numeric setting.
     Number(u64),
+    /// A numeric setting gets its default again.
+    Reset(Setting),
     /// A text setting and its value.
     Text(TextSetting, String),
 }
@@ -32,7 +34,10 @@ impl Change {
             return Ok(Change::Text(setting, parse_text(setting, value)?));
         }
         let setting = Setting::of_key(key).map_err(usage)?;
-        let number = if is_default { setting.default_value() } else { parse_number(setting, value)? };
+        if is_default {
+            return Ok(Change::Reset(setting));
+        }
+        let number = parse_number(setting, value)?;
         if setting == Setting::Copies && number > 0 {
             return Err(usage(format!(
                 "this may delete copies, so it is set by a command that asks first: gossamer config set copies {number}"

@@ -23,6 +23,8 @@ const PAGE_ENTRIES: u32 = 200;
 #[derive(Serialize)]
 struct Retained {
     keep_ms: u64,
+    /// What stays of that when the disks near 80 %.
+    min_keep_ms: u64,
     versioning: bool,
     locking: bool,
     /// The present log index, as a text.
@@ -140,7 +142,13 @@ pub(crate) async fn retained(client: &Client, name: &str) -> Result<Response<Bod
     let bucket = client.bucket_history(bucket_of(name)).await?;
     let (versioning, locking) =
         (bucket.history.versioning() == Versioning::Enabled, bucket.history.locking.is_some());
-    Ok(json(&Retained { keep_ms: bucket.keep_ms, versioning, locking, index: bucket.index.to_string() }))
+    Ok(json(&Retained {
+        keep_ms: bucket.keep_ms,
+        min_keep_ms: bucket.min_keep_ms,
+        versioning,
+        locking,
+        index: bucket.index.to_string(),
+    }))
 }
 
 /// `GET /api/deleted`: the deleted files of a folder, and its folders that have some.

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
+use gossamer_records::history::SHORT_KEEP_MS;
 use gossamer_records::level::{self, Rules};
 use gossamer_records::rights::{MEMBER, Rights};
 use gossamer_records::setting::Setting;
@@ -86,13 +87,29 @@ impl Head {
             Some(value) => *value,
             // An upgrade must not make deleted files stay.
             None if setting == Setting::Keep && self.globals.founded_at < level::HISTORY => 0,
-            None => setting.default_value(),
+            None => setting.default_in(self.globals.founded_at),
         }
     }
 
     /// Returns how long undo retains the records of a bucket.
     pub(in super::super) fn keep_ms(&self, bucket: &v1::BucketHistory) -> u64 {
         bucket.keep_ms.unwrap_or_else(|| self.setting(Setting::Keep))
+    }
+
+    /// Whether the cluster's setting `keep` is the default that gives way on filling disks.
+    pub(in super::super) fn keep_gives_way(&self) -> bool {
+        self.globals.founded_at >= level::LONG_UNDO && !self.settings.numbers.contains_key(&Setting::Keep)
+    }
+
+    /// Returns the entry up to which records may give way to filling disks, in the buckets that have no period of their own.
+    pub(in super::super) fn find_aged_index(
+        &self,
+        txn: &Transaction<'_>,
+        agreed_ms: Option<u64>,
+    ) -> Result<Option<u64>, BackendError> {
+        let Some(agreed_ms) = agreed_ms.filter(|_| self.keep_gives_way()) else { return Ok(None) };
+        let moment = self.timeline().moment(txn, agreed_ms.saturating_sub(SHORT_KEEP_MS))?;
+        Ok(moment.map(|moment| moment.index))
     }
 }
 

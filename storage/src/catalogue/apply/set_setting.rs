@@ -36,8 +36,13 @@ pub(super) fn apply(
     if settings.check(known, set.value).is_err() || set.if_text.is_some() {
         return Ok(Applied::Invalid);
     }
-    draft.set(setting::key(known.key()), Bytes::copy_from_slice(&set.value.to_be_bytes()))?;
-    draft.head.settings.numbers.insert(known, set.value);
+    if set.resets {
+        draft.remove(setting::key(known.key()))?;
+        draft.head.settings.numbers.remove(&known);
+    } else {
+        draft.set(setting::key(known.key()), Bytes::copy_from_slice(&set.value.to_be_bytes()))?;
+        draft.head.settings.numbers.insert(known, set.value);
+    }
     let noted = v1::SetSetting { text: String::new(), ..set.clone() };
     note(draft, context, Kind::SetSetting(noted), 0)?;
     Ok(Applied::Configured)

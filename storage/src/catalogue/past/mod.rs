@@ -4,13 +4,15 @@
 //! - [`Past`]: the entry point; `moment`: times and snapshots, and whether their states are complete; `file`: one record
 //! - `list`: pages of records; [`Differences`]: what a rollback changes; `walk`: visits names in order
 //! - `lineage`: chooses the record of a name that undo brings back
-//! - `due`: what the leader has to release; `recent`: records that running downloads may still need
+//! - `due`: what the leader has to release; [`AgedUndo`]: what it may release on filling disks
+//! - `recent`: records that running downloads may still need
 //! - `reach`: how far undo reaches back; `releasable`: the space that it holds; `damaged`: records that lack chunks
 //!
 //! # Invariants
 //! - Apply waits while a [`Past`] exists, so all its reads see one state. Each of them visits a limited number of rows.
 //! - Snapshots and S3 versions need the right to read. What undo retains needs the right to write, too. Guests and links get none of it.
 
+mod aged;
 mod damaged;
 mod differences;
 mod due;
@@ -37,6 +39,7 @@ use super::client_keys::Missing;
 use super::rows::{bucket, noncurrent, snapshot};
 use crate::kv::backend::{BackendError, after, prefix_end};
 use crate::kv::transaction::Transaction;
+pub use aged::AgedUndo;
 pub use damaged::Damaged;
 pub use differences::Differences;
 pub use reach::Reach;

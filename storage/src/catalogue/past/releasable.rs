@@ -47,6 +47,9 @@ impl Releasable {
     }
 }
 
+/// Selects old records, each with its name.
+type Selection<'a> = &'a dyn Fn(&str, &Old) -> bool;
+
 /// A chunk that frees less than its size, or may do so.
 struct Sample {
     bucket: String,
@@ -112,6 +115,15 @@ impl Sampler<'_> {
 impl Catalogue {
     /// Estimates what undo and temporary snapshots could free in `chunks`. Reads all old records once or twice.
     pub fn releasable(&self, chunks: &Chunks) -> Result<Releasable, ChunkError> {
+        self.releasable_among(chunks, &|_, _| true)
+    }
+
+    /// The same, if only the selected records give way.
+    pub(super) fn releasable_among(
+        &self,
+        chunks: &Chunks,
+        selected: Selection<'_>,
+    ) -> Result<Releasable, ChunkError> {
         let passing = self.snapshots()?.into_iter().filter(|row| row.is_removed || row.name.is_empty());
         let counted: u64 =
             passing.filter_map(|row| row.retained).chain(self.retained().undo).map(|usage| usage.bytes).sum();
@@ -121,7 +133,7 @@ impl Catalogue {
         }
         let stride = counted.div_ceil(SAMPLES);
         let mut sampler = Sampler { chunks, stride, bucket: String::new(), skipped: 0, samples: Vec::new() };
-        self.each_releasable(|name, old| {
+        self.each_releasable(selected, |name, old| {
             *releasable.share(name, old.retainer) += old.record.base_size()
                 + old.record.side_chunks().map(|chunk| chunk.length as u64).sum::<u64>();
             sampler.add_record(name, old)
@@ -129,7 +141,7 @@ impl Catalogue {
         let mut staying: BTreeSet<Owner> =
             sampler.samples.iter().flat_map(|it| &it.owners).copied().collect();
         if !staying.is_empty() {
-            self.each_releasable(|_, old| {
+            self.each_releasable(selected, |_, old| {
                 staying.remove(&file::owner(&old.record));
                 Ok(())
             })?;
@@ -143,9 +155,10 @@ impl Catalogue {
         Ok(releasable)
     }
 
-    /// Visits the old records that neither S3 versioning nor a named snapshot wants.
+    /// Visits the selected old records that neither S3 versioning nor a named snapshot wants.
     fn each_releasable(
         &self,
+        selected: Selection<'_>,
         mut each: impl FnMut(&str, &Old) -> Result<(), ChunkError>,
     ) -> Result<(), ChunkError> {
         let (_whole, head) = (self.whole()?, self.head());
@@ -161,7 +174,7 @@ impl Catalogue {
                 }
                 Retainer::Undo => false,
             };
-            if stays {
+            if stays || !selected(name, &old) {
                 continue;
             }
             // Records that share their references count once, and only if all of them give way.

@@ -59,6 +59,9 @@ pub(in super::super) struct Globals {
     /// Absent below [`level::PARTNERS`], and unless one node votes alone.
     #[prost(message, optional, tag = "400")]
     pub(in super::super) partnership: Option<v1::Partnership>,
+    /// The entry in which undo last gave way to filling disks. Absent before that, and so below [`level::LONG_UNDO`].
+    #[prost(uint64, tag = "490")]
+    pub(in super::super) shortened_at: u64,
     /// Whether the counts of the buckets include all records. Absent at levels without quotas, like the next field.
     #[prost(bool, tag = "210")]
     pub(in super::super) is_counted: bool,

@@ -33,7 +33,8 @@ fn who_is_woken() {
     let mut changes = catalogue.access_changes();
     let (storage_id, machine_key) = (vec![7; 16].into(), vec![8; 32].into());
     let admit = v1::Admit { storage_id, machine_key, ..v1::Admit::default() };
-    let set = v1::SetSetting { key: "voters".into(), value: 3, text: String::new(), if_text: None };
+    let set =
+        v1::SetSetting { key: "voters".into(), value: 3, text: String::new(), if_text: None, resets: false };
     let raise = v1::Raise { level: 2, members: vec![2], founding: false };
     for (next, wakes) in [
         (entry(2, vec![own(Kind::Admit(admit))]), true),
@@ -77,7 +78,13 @@ fn what_is_noted() {
     let admit = v1::Admit { storage_id, capacity: 5, machine_key, ..Default::default() };
     assert_eq!(store.apply(0, Kind::Admit(admit)), Applied::Admitted { node: store.next });
     let node = store.next;
-    let set = v1::SetSetting { key: "voters".into(), value: 3, text: "in vain".into(), if_text: None };
+    let set = v1::SetSetting {
+        key: "voters".into(),
+        value: 3,
+        text: "in vain".into(),
+        if_text: None,
+        resets: false,
+    };
     assert_eq!(store.apply(0, Kind::SetSetting(set.clone())), Applied::Configured);
     let login = v1::AddKey { id: "anna-1".into(), secret: SECRET.into(), ..key("anna") };
     assert_eq!(store.apply(0, Kind::AddKey(login.clone())), Applied::Configured);

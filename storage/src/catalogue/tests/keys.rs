@@ -267,6 +267,7 @@ fn rows() {
         text: "a".repeat(64),
         value: 0,
         if_text: None,
+        resets: false,
     };
     assert_eq!(store.apply(0, Kind::SetSetting(secret)), Applied::Configured);
     store.apply(

@@ -139,6 +139,7 @@ impl Entries {
             value: self.random.random_range(0..9) * unit,
             text: String::new(),
             if_text: None,
+            resets: false,
         }
     }
 

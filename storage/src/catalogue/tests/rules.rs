@@ -84,6 +84,7 @@ fn nonsense_is_refused() {
             text: "short".into(),
             value: 0,
             if_text: None,
+            resets: false,
         }),
         // There is no such setting before level 2.
         Kind::SetSetting(v1::SetSetting {
@@ -91,6 +92,7 @@ fn nonsense_is_refused() {
             text: "plain".into(),
             value: 0,
             if_text: None,
+            resets: false,
         }),
         Kind::Expire(v1::Expire { generation: 2 }),
     ];
@@ -176,7 +178,7 @@ fn retired_for_ever() {
         |node, fewer_voters| own(Kind::Retire(v1::Retire { node, fewer_voters, ..Default::default() }));
     let set = own(Kind::SetSetting(v1::SetSetting { key: "voters".into(), value: 3, ..Default::default() }));
     let (key, text) = ("registry".to_owned(), "redis://here".to_owned());
-    let text = own(Kind::SetSetting(v1::SetSetting { key, text, value: 0, if_text: None }));
+    let text = own(Kind::SetSetting(v1::SetSetting { key, text, value: 0, if_text: None, resets: false }));
     let membership = v1::Membership { nodes: vec![2, 3], ..Default::default() };
     let members = crate::catalogue::Payload::Membership(membership);
     let entries = vec![

@@ -5,8 +5,10 @@
 //!
 //! # Layout
 //! - `pressure`: how urgently space is needed, and how much is coming back; `shortfall`: what undo has to release
+//! - `filling`: what the default period of undo should release before that
 //! - `reservations`: the space that is kept for mounts; `turns`: which disk takes the next extent
 
+mod filling;
 mod pressure;
 mod reservations;
 mod shortfall;
@@ -22,6 +24,7 @@ use gossamer_records::limits::INLINE_BYTES;
 use gossamer_world::files;
 use parking_lot::Mutex;
 
+pub use self::filling::Filling;
 pub use self::pressure::Outlook;
 use self::pressure::Pressure;
 pub(crate) use self::pressure::Urgency;
@@ -42,6 +45,7 @@ pub struct Space {
     disks: Arc<DiskSet>,
     index: Arc<Index>,
     undo: Arc<UndoAccount>,
+    filling: filling::Judgements,
     turns: Mutex<Turns>,
     /// One for each pool.
     pressure: [Mutex<Pressure>; 2],
@@ -49,7 +53,14 @@ pub struct Space {
 
 impl Space {
     pub(super) fn new(disks: Arc<DiskSet>, index: Arc<Index>, undo: Arc<UndoAccount>) -> Self {
-        Space { disks, index, undo, turns: Mutex::default(), pressure: Default::default() }
+        Space {
+            disks,
+            index,
+            undo,
+            filling: Default::default(),
+            turns: Mutex::default(),
+            pressure: Default::default(),
+        }
     }
 
     /// Asks for the space that limits uploads, and renews [`Space::min_free`]. It is that of all disks for large chunks together,

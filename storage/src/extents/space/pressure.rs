@@ -14,7 +14,7 @@ use gossamer_records::limits::RESERVE_BYTES;
 use parking_lot::MutexGuard;
 use tokio::time::Instant;
 
-use super::Space;
+use super::{Filling, Space};
 use crate::extents::disk::Disk;
 use crate::extents::disk_set::Pool;
 use crate::extents::table::{Extent, WHOLE_SHARE};
@@ -27,13 +27,15 @@ const SHORTAGE_MEMORY: Duration = Duration::from_secs(600);
 const REMOVAL_DELAY: Duration = Duration::from_secs(3);
 /// After a shortage, space is reclaimed until the room is this many times as large as what is left to reclaim.
 const ROOM_PER_LEFTOVER: u64 = 32;
+/// The same for dead bytes after undo has given way to filling disks. There is room left, so less copying is worthwhile.
+const ROOM_PER_DEAD_BYTE: u64 = 8;
 
 /// How much copying a dead byte is worth.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Urgency {
     /// There is plenty of room.
     Relaxed,
-    /// There are more dead bytes than room.
+    /// There are more dead bytes than room, or undo has just given way to filling disks.
     Tight,
     /// There was a shortage, and much of the space has yet to return.
     Shortage,
@@ -215,6 +217,7 @@ impl Space {
         let (Reclaimable { dead, garbage, uploading, .. }, reserve) =
             (self.reclaimable(pool), self.min_free());
         let room = free.saturating_sub(reserve);
+        let is_hurried = Filling(self).is_hurried();
         let mut pressure = self.pressure(pool);
         if pressure.short_at.take_if(|at| at.elapsed() >= SHORTAGE_MEMORY).is_some() {
             pressure.refused_bytes = 0;
@@ -234,7 +237,7 @@ impl Space {
         let lacking = reserve.saturating_add(pressure.refused_bytes).saturating_sub(free);
         let would_fit_with = |bytes: u64| is_short && (1..=bytes).contains(&lacking);
         // Only Collects show which uploads were given up while others go on.
-        let needs_collect = is_short && matters(garbage)
+        let needs_collect = (is_short || is_hurried) && matters(garbage)
             || garbage + uploading > 0 && would_fit_with(dead + garbage + uploading);
         pressure.outlook =
             Outlook { freeing_bytes: dead + garbage, uploading_bytes: uploading, needs_collect };
@@ -242,7 +245,7 @@ impl Space {
             Urgency::Refusing
         } else if pressure.backlog_bytes > 0 {
             Urgency::Shortage
-        } else if dead > room {
+        } else if dead > room || is_hurried && dead > room / ROOM_PER_DEAD_BYTE {
             Urgency::Tight
         } else {
             Urgency::Relaxed

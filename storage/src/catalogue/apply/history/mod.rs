@@ -58,6 +58,7 @@ pub(super) fn apply(
         Kind::SetQuota(set) => quota::set(draft, set),
         Kind::CountFiles(_) => quota::count::take_step(draft),
         Kind::TrimUndo(trim) => trim::undo(draft, trim),
+        Kind::ShortenUndo(shorten) => trim::shorten(draft, context, shorten),
         Kind::TrimSnapshot(number) => trim::snapshot(draft, *number),
         Kind::TrimTimeline(before_ms) => timeline::trim(draft, context, *before_ms),
         // Without a schedule, the other commands of this level change nothing.

@@ -1,15 +1,16 @@
 //! Releases the oldest records that undo retains in a bucket, or those of a removed snapshot.
 
 use gossamer_records::hash::Hash;
-use gossamer_records::history::SHORT_TRIM_RECORDS;
+use gossamer_records::history::{SHORT_TRIM_RECORDS, bucket_of};
 use gossamer_records::v1;
 use prost::Message;
 
 use super::retain::{self, Settled};
 use super::{CHUNKS_PER_COMMAND, RECORDS_PER_COMMAND};
 use crate::catalogue::applied::Applied;
+use crate::catalogue::apply::CommandContext;
 use crate::catalogue::apply::draft::Draft;
-use crate::catalogue::rows::old::{self, Old};
+use crate::catalogue::rows::old::{self, Old, Queued};
 use crate::catalogue::rows::{bucket, snapshot};
 use crate::kv::backend::BackendError;
 
@@ -75,20 +76,49 @@ pub(super) fn undo(draft: &mut Draft<'_>, trim: &v1::TrimUndo) -> Result<Applied
         {
             break;
         }
-        let old = old::get(&draft.txn, &queued.name, queued.version)?;
-        retain::discard(draft, &queued.name, &old)?;
-        let bucket = draft.bucket_mut(&trim.bucket)?;
-        retain::move_horizon(bucket, &old);
-        bucket.trimmed = queued.ended;
-        bucket.set_shortening(match wanted.bytes {
+        let shortening = match wanted.bytes {
             _ if !is_early => v1::Shortening::None,
             0 => v1::Shortening::KeepRows,
             1.. => v1::Shortening::LackOfSpace,
-        });
-        tally.add(&old, Settled::Dropped);
+        };
+        tally.add(&drop_oldest(draft, &queued, shortening)?, Settled::Dropped);
     }
     forget_bucket(draft, &trim.bucket)?;
     Ok(tally.finish(None))
+}
+
+/// Checks period and age again, because somebody may have chosen a period since the leader has looked.
+pub(super) fn shorten(
+    draft: &mut Draft<'_>,
+    context: CommandContext,
+    shorten: &v1::ShortenUndo,
+) -> Result<Applied, BackendError> {
+    let bucket = draft.bucket(&shorten.bucket)?;
+    let mut tally = Tally::new(shorten.records.min(RECORDS_PER_COMMAND as u64) as usize);
+    let aged_index = draft.head.find_aged_index(&draft.txn, context.agreed_ms)?;
+    let Some(aged_index) = aged_index.filter(|_| bucket.keep_ms.is_none()) else {
+        return Ok(tally.finish(None));
+    };
+    let queue = old::undo_queue(&shorten.bucket);
+    for queued in old::queued(&draft.txn, &queue, bucket.trimmed, tally.max_records)? {
+        if tally.is_full() || queued.ended > shorten.upto.min(aged_index) {
+            break;
+        }
+        tally.add(&drop_oldest(draft, &queued, v1::Shortening::FillingDisks)?, Settled::Dropped);
+        draft.head.globals.shortened_at = draft.index;
+    }
+    Ok(tally.finish(None))
+}
+
+/// Drops the first record in the queue of its bucket, and moves the horizon past it.
+fn drop_oldest(draft: &mut Draft<'_>, queued: &Queued, why: v1::Shortening) -> Result<Old, BackendError> {
+    let old = old::get(&draft.txn, &queued.name, queued.version)?;
+    retain::discard(draft, &queued.name, &old)?;
+    let bucket = draft.bucket_mut(bucket_of(&queued.name))?;
+    retain::move_horizon(bucket, &old);
+    bucket.trimmed = queued.ended;
+    bucket.set_shortening(why);
+    Ok(old)
 }
 
 /// Removes the row of a bucket once it says nothing about the times that the timeline still has.

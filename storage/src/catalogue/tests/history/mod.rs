@@ -1,6 +1,7 @@
 //! Undo, snapshots, S3 versions and object locks, and what mounts add to them.
 
 mod acls;
+mod aged;
 mod devices;
 mod differences;
 mod folders;

@@ -246,6 +246,7 @@ fn level_settings_and_keys_outlast_a_replacement() {
         text: OPEN_TOPICS.into(),
         value: 0,
         if_text: None,
+        resets: false,
     };
     store.apply(MEMBER, Kind::SetSetting(open));
     let catalogue = &store.catalogue;

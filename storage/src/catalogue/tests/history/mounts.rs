@@ -310,8 +310,13 @@ fn samba_begins_when_sessions_are_used_up() {
 fn shares_change_conditionally() {
     let mut store = saves::Mounted::at_level(4).store;
     let mut change = |from: &str, to: &str| {
-        let set =
-            v1::SetSetting { key: "shares".into(), value: 0, text: to.into(), if_text: Some(from.into()) };
+        let set = v1::SetSetting {
+            key: "shares".into(),
+            value: 0,
+            text: to.into(),
+            if_text: Some(from.into()),
+            resets: false,
+        };
         store.apply(MEMBER, Kind::SetSetting(set))
     };
     assert_eq!(change("", "a=try/"), Applied::Configured);
