@@ -56,6 +56,8 @@ impl Transaction<'_> {
         }
         measure_room(&transaction)?;
 
+        // The request carries the small files.
+        client.0.bandwidth.up.wait_turn(transaction.encoded_len()).await;
         let doing = format!("commit a transaction in {bucket}");
         let mut budget = client.budget(progress, doing.clone());
         let size: u64 = stored.iter().map(|stored| stored.size).sum();
