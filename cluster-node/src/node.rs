@@ -195,7 +195,8 @@ async fn live(
                 barred
             }
             // Its next start compares its log with the new leader's.
-            RunError::SetBack(Lacks::Recovery(_)) if role == Role::Far => {
+            RunError::SetBack(Lacks::Recovery(epoch)) if role == Role::Far => {
+                tracing::info!(epoch, "the cluster was recovered: this far replica starts again");
                 node.end_raft().await;
                 distrust_unless_closed(node.close(folder.dir()).await, folder)?;
                 return Ok(RunEnd::Restart);

@@ -118,7 +118,9 @@ pub(super) async fn begin(
             LogComparison::Holds => return Ok(Start::FollowEpoch(epoch)),
             LogComparison::Lacks(_) => return Ok(suspend),
             // The running node notices if that leader returns.
-            LogComparison::Unknown { .. } => {}
+            LogComparison::Unknown { waiting_for } => {
+                tracing::info!(epoch, waiting_for, "this far replica cannot follow a recovery yet");
+            }
         }
     }
     if let Some(lacks) = detector.lacks().await {
