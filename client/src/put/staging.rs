@@ -1,7 +1,7 @@
 //! Reads and uploads the puts of a transaction, one after the other, and turns each into a change that is not committed yet.
 //!
 //! # Invariants
-//! - No change is longer than its [outline](Put::outline), except by content for which there was room, and by S3 metadata.
+//! - No change is longer than its [estimate](Put::estimate_commit), except by content for which there was room, and by S3 metadata.
 
 use std::collections::BTreeSet;
 
@@ -41,7 +41,7 @@ struct Uploaded<'a> {
 }
 
 impl<'a> Staging<'a> {
-    /// `lengths` are those of the sources, and `free_bytes` is what the request has left beside the outlines.
+    /// `lengths` are those of the sources, and `free_bytes` is what the request has left beside the estimates.
     pub(crate) fn new(upload_id: Bytes, lengths: &[Option<u64>], free_bytes: usize) -> Self {
         Staging {
             upload_id,
@@ -99,7 +99,7 @@ impl<'a> Staging<'a> {
             chunks: Hash::join(&chunks),
             depth: u32::from(!lists.is_empty()),
             object: source.object(),
-            ..put.outline(None)
+            ..put.estimate_commit(None)
         };
         let (sent_bytes, resumed_bytes) = (upload.sent_bytes, upload.resumed_bytes);
         let stored = put.stored(&Written::default(), content.size, content.blake3);
@@ -125,7 +125,7 @@ impl<'a> Staging<'a> {
 
 impl Put<'_> {
     /// Returns a commit that is at least as long as the change for content of this length, not counting inline content.
-    pub(crate) fn outline(&self, length: Option<u64>) -> v1::Commit {
+    pub(crate) fn estimate_commit(&self, length: Option<u64>) -> v1::Commit {
         let size = length.unwrap_or(FILE_BYTES);
         let hashes = content_chunks(size).clamp(1, HASHES_INLINE as u64) as usize;
         v1::Commit {

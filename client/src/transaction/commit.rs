@@ -31,9 +31,10 @@ impl Transaction<'_> {
         let first_put = transaction.changes.len();
         for (put, length) in puts.iter().zip(&lengths) {
             put.check_length(*length).map_err(TransactionError::Content)?;
-            transaction
-                .changes
-                .push(v1::Command { operation: None, kind: Some(Kind::Commit(put.outline(*length))) });
+            transaction.changes.push(v1::Command {
+                operation: None,
+                kind: Some(Kind::Commit(put.estimate_commit(*length))),
+            });
         }
         transaction.check(&level::newest().names)?;
         let free_bytes = measure_room(&transaction)?;

@@ -44,8 +44,8 @@ mod subscriptions;
 pub mod succession;
 pub mod tasks;
 mod token;
-pub mod transaction;
-mod upkeep;
+mod transaction;
+pub mod upkeep;
 
 use std::sync::Arc;
 use std::time::Duration;

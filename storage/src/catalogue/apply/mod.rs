@@ -7,7 +7,7 @@
 //! - [`put`], [`commit`], [`copy_file`], [`remove`], [`admit`], [`retire`], [`change_token`], [`set_setting`], [`set_placement`], [`collect`],
 //!   [`expire`], [`alerts`], [`authorities`], [`client_key`], [`login`], [`subscription`], [`user`]: one kind of command each,
 //!   or several about the same rows
-//! - [`transaction`]: several changes and conditions as one command; [`rehearsal`]: finds out whether all of them would apply
+//! - [`transaction`]: several changes and conditions as one command; [`dry_run`]: finds out whether all of them would apply
 //! - [`mount`]: sessions, leases and fencing; [`move_folder`]; [`revision`]: patches and POSIX metadata; [`references`]: those to chunks
 //! - [`save`]: marks the records with which a save ends; [`links`]: lets the link to a file sleep while the file is gone
 //! - [`acl`]: who makes an object public, and when it stays private
@@ -35,6 +35,7 @@ mod command;
 mod commit;
 mod copy_file;
 pub(super) mod draft;
+mod dry_run;
 mod expire;
 mod folder_times;
 mod group;
@@ -51,7 +52,6 @@ mod quota;
 mod raise;
 mod receipt;
 pub(super) mod references;
-mod rehearsal;
 mod remove;
 mod retire;
 mod revision;

@@ -1,7 +1,7 @@
 //! `Transaction`: applies all of its changes, or none (ADR 138).
 //!
 //! # Invariants
-//! - Each change passes through the rules of a command of its own, first in a [`rehearsal`]. Only the quota judges them together.
+//! - Each change passes through the rules of a command of its own, first in a [`dry_run`]. Only the quota judges them together.
 //! - A refused transaction has changed nothing.
 
 use std::collections::BTreeSet;
@@ -15,7 +15,7 @@ use gossamer_world::known_bug::{self, KnownBug};
 
 use super::draft::Draft;
 use super::quota::{self, Charge};
-use super::{CommandContext, command, overwrite, rehearsal};
+use super::{CommandContext, command, dry_run, overwrite};
 use crate::catalogue::applied::Applied;
 use crate::catalogue::rows::file;
 use crate::kv::backend::{BackendError, after, prefix_end};
@@ -41,9 +41,9 @@ pub(super) fn apply(
     }
     let changes = &transaction.changes;
     if !known_bug::is_back(KnownBug::TransactionAppliedInPart) {
-        let rehearsed = execute_changes(&mut rehearsal::begin(draft), context, changes, verified)?;
-        if !matches!(rehearsed, Applied::Transacted { .. }) {
-            return Ok(rehearsed);
+        let outcome = execute_changes(&mut dry_run::begin(draft), context, changes, verified)?;
+        if !matches!(outcome, Applied::Transacted { .. }) {
+            return Ok(outcome);
         }
     }
     if let Some(refusal) = judge_quota(draft, context, changes)? {
