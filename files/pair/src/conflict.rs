@@ -20,6 +20,16 @@ pub(crate) fn is_copy(name: &Name) -> bool {
     name.leaf().contains(MARK)
 }
 
+/// The name of which a file is a conflict copy. It is wrong if that name had to be shortened.
+pub(crate) fn find_original(copy: &Name) -> Option<Name> {
+    if copy.is_folder() || !is_copy(copy) {
+        return None;
+    }
+    let (stem, rest) = copy.as_str().rsplit_once(MARK)?;
+    let (_, extension) = rest.split_once(')')?;
+    Name::parse(&format!("{stem}{extension}")).ok()
+}
+
 /// The day in UTC, as in `2027-01-04`.
 pub(crate) fn format_day(now: Modified) -> String {
     date::of_seconds(now.seconds).unwrap_or_else(|| date::of_ms(0)).date().to_string()
@@ -70,6 +80,9 @@ mod tests {
             "a.b/plan (conflict, anna-s-laptop, 2027-01-04, 3f3f).txt"
         );
         assert_eq!(copy(".profile", 2).as_str(), ".profile (conflict, anna-s-laptop, 2027-01-04, 3f3f-2)");
+        for original in ["a.b/plan.txt", ".profile", copy("a.txt", 1).as_str()] {
+            assert_eq!(find_original(&copy(original, 2)), Name::parse(original).ok());
+        }
         let long = copy(&format!("{}.jpg", "é".repeat(125)), 100);
         assert!(
             long.leaf().len() <= MAX_LEAF_BYTES && long.leaf().ends_with(").jpg") && is_copy(&long),

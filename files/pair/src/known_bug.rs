@@ -25,11 +25,26 @@ pub enum KnownBug {
     MarkerIgnored,
     /// A database and its journal are synced like any two files.
     DatabaseUnrecognized,
+    /// The former name of a moved file is deleted although the new one was refused.
+    HalfMove,
+    /// A mount point whose disk is missing counts as emptied.
+    MountPointForgotten,
+    /// The files of a backup that is put over the folder count as edits.
+    OldFilesSpread,
+    /// An edit stays under the former name of a renamed folder, and nobody is told.
+    EditStranded,
+    /// After a conflict, the save of an editor that has not reloaded the file counts as an edit of the other version.
+    StaleEditor,
 }
 
 impl KnownBug {
     /// All of them.
-    pub const ALL: [KnownBug; 10] = [
+    pub const ALL: [KnownBug; 15] = [
+        KnownBug::HalfMove,
+        KnownBug::MountPointForgotten,
+        KnownBug::OldFilesSpread,
+        KnownBug::EditStranded,
+        KnownBug::StaleEditor,
         KnownBug::UnconditionalPut,
         KnownBug::NewestTimeWins,
         KnownBug::UnscannedEditOverwritten,

@@ -2,7 +2,7 @@
 //!
 //! # The promise
 //! Content is replaced or deleted only if the other side has seen that very version. Even then it goes to the trash, or to undo. Clocks
-//! never choose a winner.
+//! never decide which content stays.
 
 mod base;
 mod batch;
@@ -23,8 +23,10 @@ pub use gossamer_proto::hash::Hash;
 pub use self::base::{Base, BaseError};
 pub use self::engine::{Engine, Mode, Order};
 pub use self::name::{Name, NotAName, STATE_FOLDER};
-pub use self::report::{Action, Event, Join, Preview, Report, Side, Stop, Trouble, Unsynced, Verb, Wait};
+pub use self::report::{
+    Action, Event, Hold, Join, Preview, Report, Side, Stop, Trouble, Unsynced, Verb, Wait,
+};
 pub use self::sides::{
     Change, Clock, Download, Feed, Folder, FolderError, Found, Identity, LocalFile, Marker, Record, Skip,
-    Stamp, Store, StoreError, Touched, Upload,
+    Skipped, Stamp, Store, StoreError, Touched, Upload,
 };

@@ -79,12 +79,48 @@ pub enum Trouble {
     /// It is a side file of a SQLite database, without anything that the database lacks. No [`Report`] lists it.
     #[error("it belongs to a SQLite database, which does not need it")]
     SideFile,
+    /// Syncing it could spread an accident.
+    #[error("{0}")]
+    Held(Hold),
     /// It has changed during each of several attempts.
     #[error("it keeps changing; close the program that writes it, or --exclude it")]
     Restless,
     /// Reading or writing it has failed.
     #[error("{0}. It is retried automatically, unless you --exclude it")]
     Failed(String),
+}
+
+/// Why a change that may not be meant waits for the user.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Hold {
+    /// It was moved on the disk, and the store lacks the new name.
+    #[error(
+        "it was moved to {to}, and stays in the store until that is synced; if that is refused, move it back"
+    )]
+    MovedHere {
+        /// The new name, or the refused folder that holds it.
+        to: String,
+    },
+    /// It was moved in the store, and the disk lacks the new name.
+    #[error(
+        "it was moved to {to} in the store, and stays here until that is synced; if that is refused, rename it there"
+    )]
+    MovedThere {
+        /// The new name.
+        to: String,
+    },
+    /// Another disk was mounted on this folder, and is not any more.
+    #[error(
+        "the disk that was mounted here is missing; mount it, or let --refetch fetch its files, or let --yes delete \
+         them in the store"
+    )]
+    MissingDisk,
+    /// It seems to come from a backup that was put over the folder.
+    #[error(
+        "it seems to come from a backup, as several files have gone back in time; --yes sends it, and --refetch moves \
+         it to .gossamer-pair/rejected/ and restores what the store has"
+    )]
+    OldFile,
 }
 
 /// What a SQLite database waits for.

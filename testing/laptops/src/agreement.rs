@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gossamer_pair::{Name, Report};
+use gossamer_pair::{Hold, Name, Report, Trouble};
 
 use crate::Violation;
 use crate::content::Content;
@@ -24,7 +24,7 @@ type Side = BTreeMap<String, Entry>;
 fn read_disk(disk: &Disk) -> Side {
     let describe = |(path, node): (&String, Node)| match node {
         Node::Folder => (format!("{path}/"), Entry::Folder),
-        Node::Link => (path.clone(), Entry::Link),
+        Node::Link | Node::MountPoint => (path.clone(), Entry::Link),
         Node::File(id) => {
             let file = disk.volume.file(id);
             (path.clone(), Entry::File { content: file.content, executable: file.executable })
@@ -60,9 +60,23 @@ pub(crate) fn check_agreement(world: &World, laptop: usize, report: &Report) -> 
         let mut listed = report.unsynced.iter().map(|unsynced| unsynced.name.trim_end_matches('/'));
         listed.any(|listed| descend(path).any(|above| above == listed))
     };
+    // The former name of a moved file stays on the side that lacks the new one.
+    let is_half_moved = |name: &str| {
+        let trouble = report.unsynced.iter().find(|unsynced| unsynced.name == name).map(|left| &left.trouble);
+        let (to, kept, moved) = match trouble {
+            Some(Trouble::Held(Hold::MovedHere { to })) => (to, &there, &here),
+            Some(Trouble::Held(Hold::MovedThere { to })) => (to, &here, &there),
+            _ => return false,
+        };
+        let read = |entry: Option<&Entry>| match entry {
+            Some(Entry::File { content, .. }) => Some(*content),
+            _ => None,
+        };
+        cannot_sync(disk, to) && !moved.contains_key(name) && read(kept.get(name)) == read(moved.get(to))
+    };
     let is_left_out = |name: &str| {
         let path = name.trim_end_matches('/');
-        disk.is_excluded(path) || (cannot_sync(disk, path) && is_listed(path))
+        disk.is_excluded(path) || (cannot_sync(disk, path) && is_listed(path)) || is_half_moved(name)
     };
     // A folder that is on one side only, for the sake of something that is left out.
     let only_holds_left_out = |name: &str| {

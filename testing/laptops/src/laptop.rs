@@ -34,6 +34,8 @@ struct Process {
 pub(crate) struct Laptop {
     pub(crate) seat: Seat,
     pub(crate) mode: Mode,
+    /// No run is started.
+    pub(crate) is_paused: bool,
     /// What the engine has said last.
     report: Rc<RefCell<Report>>,
     process: Option<Process>,
@@ -41,7 +43,7 @@ pub(crate) struct Laptop {
 
 impl Laptop {
     pub(crate) fn new(seat: Seat, mode: Mode) -> Laptop {
-        Laptop { seat, mode, report: Rc::default(), process: None }
+        Laptop { seat, mode, is_paused: false, report: Rc::default(), process: None }
     }
 
     pub(crate) fn read_report(&self) -> Report {
@@ -58,7 +60,10 @@ impl Laptop {
 
     /// Starts a run unless there is one, or the disk is away. Then passes the order on.
     pub(crate) fn start(&mut self, order: Option<Order>) {
-        if self.process.is_none() && self.seat.enter().disks[self.seat.laptop].mount == Mount::Mounted {
+        if self.process.is_none()
+            && !self.is_paused
+            && self.seat.enter().disks[self.seat.laptop].mount == Mount::Mounted
+        {
             self.process = Some(self.spawn());
         }
         if let (Some(process), Some(order)) = (&self.process, order)
@@ -125,6 +130,11 @@ impl Laptop {
             process.base.end_process();
             self.log("is killed");
         }
+    }
+
+    pub(crate) fn pause(&mut self) {
+        self.kill();
+        self.is_paused = true;
     }
 
     fn log(&self, what: impl std::fmt::Display) {

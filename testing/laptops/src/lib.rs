@@ -7,10 +7,12 @@
 //! 2. After healing, all sides agree except at paths that are listed for a true reason, and another round does nothing (`agreement`).
 //! 3. Without concurrent edits or faults, the folder of who edits is left alone, so no conflict copy appears (`run`).
 //! 4. A seed repeats exactly: [`Outcome::trace`] is the same.
+//! 5. A refused move or a missing disk deletes nothing, and no other accident spreads (`accidents`).
 //!
 //! # What it does not guarantee
 //! - That the real folder and store keep the contracts of their traits. Tests with real processes check that.
 
+mod accidents;
 mod agreement;
 mod content;
 mod disk;

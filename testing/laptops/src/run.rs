@@ -6,10 +6,11 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use gossamer_pair::known_bug::{self, KnownBug};
-use gossamer_pair::{Mode, Order};
+use gossamer_pair::{Hold, Mode, Order, Trouble};
 use rand::RngExt;
 
 use crate::Violation;
+use crate::accidents::Accident;
 use crate::agreement::check_agreement;
 use crate::content::Content;
 use crate::faults::{Fault, Nemesis};
@@ -20,10 +21,11 @@ use crate::world::{Seat, World};
 
 const ACTS: u32 = 60;
 const TURNS: u32 = 6;
+const ACCIDENTS: u32 = 2;
 const MAX_POLLS_TO_REST: u32 = 100_000;
 const MAX_ROUNDS_TO_REST: u32 = 12;
 /// Watchers have to agree by events alone: this is longer than a deletion waits, and shorter than the time between two listings.
-const PROMPTLY: Duration = Duration::from_secs(30);
+pub(crate) const PROMPTLY: Duration = Duration::from_secs(30);
 /// No event tells of a new right, or of a write in the trash.
 const AFTER_A_LISTING: Duration = Duration::from_secs(11 * 60);
 
@@ -46,9 +48,9 @@ pub fn run_seed(seed: u64, bug: Option<KnownBug>) -> Outcome {
     Outcome { result, trace }
 }
 
-struct Run {
+pub(crate) struct Run {
     world: Rc<RefCell<World>>,
-    laptops: Vec<Laptop>,
+    pub(crate) laptops: Vec<Laptop>,
     nemesis: Nemesis,
     /// Whether a fault can explain that a run stops.
     may_stop: bool,
@@ -65,11 +67,11 @@ impl Run {
         Run { world: world.clone(), laptops, nemesis: Nemesis::default(), may_stop }
     }
 
-    fn world(&self) -> RefMut<'_, World> {
+    pub(crate) fn world(&self) -> RefMut<'_, World> {
         self.world.borrow_mut()
     }
 
-    fn draw_below(&self, end: usize) -> usize {
+    pub(crate) fn draw_below(&self, end: usize) -> usize {
         self.world().random.random_range(0..end)
     }
 
@@ -81,6 +83,8 @@ impl Run {
         } else if scenario == Scenario::Databases {
             self.share_database()?;
             self.heal()?;
+        } else if scenario == Scenario::Accidents {
+            (0..ACCIDENTS).try_for_each(|number| Accident::play(&mut self, number))?;
         } else {
             (0..ACTS).try_for_each(|_| self.disturb())?;
             self.heal()?;
@@ -97,7 +101,7 @@ impl Run {
             self.let_engines_work()?;
         }
         self.world().disks[laptop].volume.open.clear();
-        self.come_to_rest(PROMPTLY, Order::Delete)?;
+        self.come_to_rest(PROMPTLY, Some(Order::Delete))?;
         self.check_sides()?;
         if self.world().disks[laptop].engine_changes != changes_before {
             return Err(Violation::Meddled(format!(
@@ -118,7 +122,7 @@ impl Run {
                 self.let_engines_work()?;
             }
         }
-        self.come_to_rest(PROMPTLY, Order::Delete)?;
+        self.come_to_rest(PROMPTLY, Some(Order::Delete))?;
         self.check_no_conflict()
     }
 
@@ -172,7 +176,7 @@ impl Run {
     }
 
     /// For a while, which may end in the middle of anything. One laptop may stand still meanwhile.
-    fn let_engines_work(&mut self) -> Result<(), Violation> {
+    pub(crate) fn let_engines_work(&mut self) -> Result<(), Violation> {
         self.world().wake_all();
         for laptop in 0..LAPTOPS.len() {
             if self.world().one_in(3) {
@@ -227,11 +231,11 @@ impl Run {
         self.work_for(AFTER_A_LISTING)?;
         self.may_stop = false;
         let consent = if self.world().one_in(4) { Order::Refetch } else { Order::Delete };
-        self.come_to_rest(AFTER_A_LISTING, consent)
+        self.come_to_rest(AFTER_A_LISTING, Some(consent))
     }
 
     /// Lets this much time pass, and the engines finish what they have begun.
-    fn work_for(&mut self, duration: Duration) -> Result<(), Violation> {
+    pub(crate) fn work_for(&mut self, duration: Duration) -> Result<(), Violation> {
         self.world().wake_all();
         let end = self.world().now() + duration;
         for _ in 0..MAX_POLLS_TO_REST {
@@ -255,16 +259,19 @@ impl Run {
     }
 
     /// Runs all laptops until a round changes nothing. Watchers are not started anew.
-    fn come_to_rest(&mut self, round: Duration, consent: Order) -> Result<(), Violation> {
+    pub(crate) fn come_to_rest(&mut self, round: Duration, consent: Option<Order>) -> Result<(), Violation> {
         let holds = |laptop: &Laptop| {
             let report = laptop.read_report();
-            !report.held_here.is_empty() || !report.held_there.is_empty()
+            let has_old_files =
+                report.unsynced.iter().any(|left| left.trouble == Trouble::Held(Hold::OldFile));
+            consent.is_some()
+                && (has_old_files || !report.held_here.is_empty() || !report.held_there.is_empty())
         };
         // A single run that has begun before the last edit is no round.
         self.work_for(Duration::ZERO)?;
         for _ in 0..MAX_ROUNDS_TO_REST {
             let changes_before = self.count_changes();
-            self.laptops.iter_mut().for_each(|laptop| laptop.start(holds(laptop).then_some(consent)));
+            self.laptops.iter_mut().for_each(|laptop| laptop.start(consent.filter(|_| holds(laptop))));
             self.work_for(round)?;
             if self.count_changes() == changes_before && !self.laptops.iter().any(holds) {
                 return Ok(());
@@ -273,7 +280,7 @@ impl Run {
         Err(Violation::Restless(format!("{MAX_ROUNDS_TO_REST} rounds have all changed or held something")))
     }
 
-    fn check_sides(&self) -> Result<(), Violation> {
+    pub(crate) fn check_sides(&self) -> Result<(), Violation> {
         let world = self.world();
         if let Some(lost) = world.ledger.find_lost(&world.list_visible_contents()) {
             return Err(Violation::Lost(lost.to_string()));

@@ -27,6 +27,8 @@ pub(crate) enum Scenario {
     Faults,
     /// All users work on one SQLite database, and engines are killed.
     Databases,
+    /// Users do what they do not mean, and engines are killed.
+    Accidents,
 }
 
 #[derive(Debug)]
@@ -49,6 +51,7 @@ impl Setup {
             0 => Scenario::Turns,
             1 if seed.is_multiple_of(2) => Scenario::Databases,
             1 => Scenario::Races,
+            2 if seed.is_multiple_of(2) => Scenario::Accidents,
             _ => Scenario::Faults,
         };
         let fault_count = if scenario == Scenario::Faults { random.random_range(1..=6) } else { 0 };

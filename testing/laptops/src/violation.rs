@@ -9,6 +9,9 @@ pub enum Violation {
     /// Invariant 1, although another copy may have remained.
     #[error("an engine has removed {0}, although nobody has replaced, deleted or renamed it")]
     Removed(String),
+    /// Invariant 5.
+    #[error("after an accident, {0} is missing where it belongs")]
+    Displaced(String),
     /// Invariant 2.
     #[error("after healing, {0}")]
     Disagreement(String),

@@ -17,6 +17,10 @@ pub(super) const FORMAT: TableDefinition<(), u32> = TableDefinition::new("format
 pub(super) const HEADER: TableDefinition<(), HeaderColumns> = TableDefinition::new("header");
 pub(super) const ROWS: TableDefinition<&str, RowColumns> = TableDefinition::new("rows");
 pub(super) const TRASH: TableDefinition<&str, StampColumns> = TableDefinition::new("trash");
+/// By their kinds and names. Release 0.4.0 has neither this table nor the next, and ignores them.
+pub(super) const MARKS: TableDefinition<(u8, &str), u64> = TableDefinition::new("marks");
+/// When the file of the base was created, in nanoseconds of Unix time.
+pub(super) const BIRTH: TableDefinition<(), u128> = TableDefinition::new("birth");
 
 pub(super) fn write_header(header: &Header) -> HeaderColumns<'_> {
     let Header { store, marker, is_held_here, is_held_there } = header;

@@ -12,14 +12,15 @@ mod columns;
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
+use std::time::UNIX_EPOCH;
 
 use redb::{
     Builder, Database, DatabaseError, Key, ReadOnlyTable, ReadableDatabase, ReadableTable, StorageBackend,
     TableDefinition, TableError, Value,
 };
 
-use self::columns::{FORMAT, HEADER, ROWS, TRASH};
-use crate::plan::Agreed;
+use self::columns::{BIRTH, FORMAT, HEADER, MARKS, ROWS, TRASH};
+use crate::plan::{Agreed, Mark, MarkChange};
 use crate::{Identity, Marker, Name, Stamp};
 
 /// The rows are read once and then kept in memory, so the cache only has to serve a commit.
@@ -28,7 +29,11 @@ const CACHE_BYTES: usize = 2 << 20;
 const CURRENT_FORMAT: u32 = 1;
 
 /// The saved state of a pair. Only one process can have it open.
-pub struct Base(Database);
+pub struct Base {
+    database: Database,
+    /// When its file was created, if the disk tells. Unlike the number of an inode, no copy can have the same.
+    birth_ns: Option<u128>,
+}
 
 /// To what the rows belong.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -76,7 +81,10 @@ impl BaseError {
 impl Base {
     /// Opens the base in this file, or begins an empty one.
     pub fn open(file: &Path) -> Result<Base, BaseError> {
-        Base::open_with(|builder| builder.create(file))
+        let base = Base::open_with(|builder| builder.create(file))?;
+        let birth = file.metadata().and_then(|metadata| metadata.created()).ok();
+        let birth = birth.and_then(|birth| birth.duration_since(UNIX_EPOCH).ok());
+        Ok(Base { birth_ns: birth.map(|birth| birth.as_nanos()), ..base })
     }
 
     /// Opens the base on any storage, or begins an empty one.
@@ -95,7 +103,7 @@ impl Base {
         let mut builder = Builder::new();
         // A row that a disk has changed could make an edit look old.
         builder.set_cache_size(CACHE_BYTES).set_check_integrity_on_open(true);
-        let base = Base(create(&builder).map_err(BaseError::of)?);
+        let base = Base { database: create(&builder).map_err(BaseError::of)?, birth_ns: None };
         let Some(table) = base.read_table(FORMAT)? else { return Ok(base) };
         let format = table.get(()).map_err(BaseError::of)?.map(|format| format.value());
         if format > Some(CURRENT_FORMAT) { Err(BaseError::Newer) } else { Ok(base) }
@@ -105,7 +113,7 @@ impl Base {
         &self,
         table: TableDefinition<K, V>,
     ) -> Result<Option<ReadOnlyTable<K, V>>, BaseError> {
-        match self.0.begin_read().map_err(BaseError::of)?.open_table(table) {
+        match self.database.begin_read().map_err(BaseError::of)?.open_table(table) {
             Err(TableError::TableDoesNotExist(_)) => Ok(None),
             opened => opened.map(Some).map_err(BaseError::of),
         }
@@ -129,6 +137,26 @@ impl Base {
         Ok(())
     }
 
+    /// Whether the last commit was made in another file.
+    pub(crate) fn is_copy(&self) -> Result<bool, BaseError> {
+        let (Some(birth_ns), Some(table)) = (self.birth_ns, self.read_table(BIRTH)?) else {
+            return Ok(false);
+        };
+        Ok(table.get(()).map_err(BaseError::of)?.is_some_and(|saved| saved.value() != birth_ns))
+    }
+
+    pub(crate) fn read_marks(&self, mut take: impl FnMut(Mark, Name, u64)) -> Result<(), BaseError> {
+        let Some(table) = self.read_table(MARKS)? else { return Ok(()) };
+        for entry in table.iter().map_err(BaseError::of)? {
+            let (key, value) = entry.map_err(BaseError::of)?;
+            let (kind, name) = key.value();
+            if let Some(mark) = Mark::ALL.into_iter().find(|mark| *mark as u8 == kind) {
+                take(mark, read_name(name)?, value.value());
+            }
+        }
+        Ok(())
+    }
+
     /// The files in the trash, each with the stamp under which its content was checked.
     pub(crate) fn read_trash(&self) -> Result<BTreeMap<Name, Stamp>, BaseError> {
         let mut stamps = BTreeMap::new();
@@ -146,9 +174,10 @@ impl Base {
         header: &Header,
         rows: impl Iterator<Item = (Name, Option<Agreed>)>,
         trash: impl Iterator<Item = (Name, Option<Stamp>)>,
+        marks: Vec<MarkChange>,
     ) -> Result<(), BaseError> {
         let write = || -> Result<(), redb::Error> {
-            let transaction = self.0.begin_write()?;
+            let transaction = self.database.begin_write()?;
             transaction.open_table(FORMAT)?.insert((), CURRENT_FORMAT)?;
             transaction.open_table(HEADER)?.insert((), columns::write_header(header))?;
             let mut table = transaction.open_table(ROWS)?;
@@ -167,6 +196,18 @@ impl Base {
                 }
             }
             drop(table);
+            if !marks.is_empty() {
+                let mut table = transaction.open_table(MARKS)?;
+                for (mark, name, value) in marks {
+                    match value {
+                        Some(value) => drop(table.insert((mark as u8, name.as_str()), value)?),
+                        None => drop(table.remove((mark as u8, name.as_str()))?),
+                    }
+                }
+            }
+            if let Some(birth_ns) = self.birth_ns {
+                transaction.open_table(BIRTH)?.insert((), birth_ns)?;
+            }
             Ok(transaction.commit()?)
         };
         write().map_err(BaseError::of)
@@ -203,15 +244,19 @@ mod tests {
         let rows = rows.map(|(name, agreed)| (Name::parse(name).unwrap(), agreed));
         let base = Base::open(&path).unwrap();
         assert!(matches!(Base::open(&path), Err(BaseError::Locked)));
-        base.commit(&header, rows.iter().map(|(name, agreed)| (name.clone(), Some(*agreed))), empty())
-            .unwrap();
+        let mark = (Mark::Lost, rows[1].0.clone(), Some(12));
+        let changed = rows.iter().map(|(name, agreed)| (name.clone(), Some(*agreed)));
+        base.commit(&header, changed, empty(), vec![mark.clone()]).unwrap();
         drop(base);
         let saved = std::fs::read(&path).unwrap();
 
         let (base, mut read) = (Base::open(&path).unwrap(), Vec::new());
         base.read_rows(|name, agreed| read.push((name, agreed))).unwrap();
         assert_eq!((base.read_header().unwrap(), read), (Some(header), rows.to_vec()));
-        let transaction = base.0.begin_write().unwrap();
+        let mut marks = Vec::new();
+        base.read_marks(|mark, name, value| marks.push((mark, name, Some(value)))).unwrap();
+        assert_eq!((marks, base.is_copy().unwrap()), (vec![mark], false));
+        let transaction = base.database.begin_write().unwrap();
         transaction.open_table(FORMAT).unwrap().insert((), CURRENT_FORMAT + 1).unwrap();
         transaction.commit().unwrap();
         drop(base);

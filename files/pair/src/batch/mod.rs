@@ -10,6 +10,7 @@ mod inbound;
 mod log;
 mod outbound;
 mod place;
+mod rejected;
 mod trash;
 
 use futures_util::future::join;

@@ -78,6 +78,20 @@ impl<S: Sides> Outbound<'_, S> {
                 self.log.note([Fact::did(Side::There, name, Verb::Delete)]);
             }
             Step::SetAsideThere(record) => self.set_aside(name, record).await?,
+            Step::CopyAsideThere(record) => {
+                let (copy, _) = self.copy_aside(name, record).await?;
+                self.log.note([Fact::did(Side::There, name, Verb::Conflict { copy })]);
+            }
+            Step::MoveEdit { base, .. } => {
+                let source = task.leaving().ok_or(CHANGED)?;
+                self.rename_source(source, name, Condition::IfAbsent).await?.ok_or(CHANGED)?;
+                // The store is asked for the new record, which may have a mode.
+                self.log.note([
+                    Fact::Base(name.clone(), Some(Agreed::File(base))),
+                    Fact::Doubted(name.clone()),
+                    Fact::did(Side::There, name, Verb::Move { from: source.name.clone() }),
+                ]);
+            }
             _ => debug_assert!(false, "{task:?} is not outbound"),
         }
         Ok(())
@@ -210,6 +224,21 @@ impl<S: Sides> Outbound<'_, S> {
 
     /// Renames a file in the store to a conflict copy. Every laptop then sees that as a rename.
     async fn set_aside(&self, name: &Name, record: Record) -> Result<(), Failure> {
+        let (copy, copied) = self.copy_aside(name, record).await?;
+        // No disk may have this content. So only a version that is later than the copy is deleted: a restored cluster that has it also
+        // has the copy.
+        let store = self.guard.store();
+        let version = store.copy(&copy, copied, name, Condition::IfVersion(record.version)).await?;
+        store.delete(name, version).await?;
+        self.log.note([
+            Fact::Deleted(name.clone(), version),
+            Fact::did(Side::There, name, Verb::Conflict { copy }),
+        ]);
+        Ok(())
+    }
+
+    /// Copies a file in the store to a conflict copy, and returns the name and version of that.
+    async fn copy_aside(&self, name: &Name, record: Record) -> Result<(Name, u64), Failure> {
         let (store, names) = (self.guard.store(), self.guard.copy_names());
         for copy in names.list(name, record.hash) {
             let copied = match store.copy(name, record.version, &copy, Condition::IfAbsent).await {
@@ -223,15 +252,7 @@ impl<S: Sides> Outbound<'_, S> {
                 Err(error) => return Err(error.into()),
             };
             self.log.note(self.guard.folder().admit(&copy).is_ok().then(|| Fact::Doubted(copy.clone())));
-            // No disk may have this content. So only a version that is later than the copy is deleted: a restored cluster that has it
-            // also has the copy.
-            let version = store.copy(&copy, copied, name, Condition::IfVersion(record.version)).await?;
-            store.delete(name, version).await?;
-            self.log.note([
-                Fact::Deleted(name.clone(), version),
-                Fact::did(Side::There, name, Verb::Conflict { copy }),
-            ]);
-            return Ok(());
+            return Ok((copy, copied));
         }
         Err(CHANGED)
     }

@@ -6,6 +6,7 @@
 //! - A kill between the two renames of a fetch leaves the name free. That reads as a deletion against an edit, and the edit is fetched.
 
 use super::log::{CHANGED, Failure, Log};
+use super::rejected::keep_rejected;
 use super::trash::Trash;
 use super::{Guard, Sides};
 use crate::known_bug::{self, KnownBug};
@@ -191,7 +192,13 @@ impl<S: Sides> Placement<'_, S> {
             }
             Fate::ConflictCopy => {
                 self.expect_file(name, None).await?;
+                // The other side may have made the file private meanwhile.
+                self.restrict(name)?;
                 trash.keep_as_copy(name, name, old.hash).await.map(|()| None)?
+            }
+            Fate::Rejected => {
+                self.expect_file(name, Some(old.stamp)).await?;
+                keep_rejected(self.guard, name).await.map(|()| None)?
             }
         };
         self.log.note([Fact::Here(name.clone(), Here::Absent)]);
@@ -220,7 +227,12 @@ impl<S: Sides> Placement<'_, S> {
         }
         self.log.note(Fact::forget(&source.name));
         self.restrict(name)?;
-        self.note_arrival(name, record, source.synced.file).await;
+        if source.synced.content.hash == record.hash {
+            self.note_arrival(name, record, source.synced.file).await;
+        } else {
+            let file = self.expect_file(name, None).await?;
+            self.log.note(describe_unread(name, record, LocalFile::unseen(record), file));
+        }
         Ok(())
     }
 

@@ -13,19 +13,32 @@ pub(super) struct Ledger<'a> {
     /// As it was last saved.
     pub(super) header: Option<Header>,
     marker: Option<Marker>,
+    /// The base was written in another state folder, or was put back from a backup. Its files may then be older than it says, or be missing.
+    is_copied: bool,
+    /// The rows in memory have been weakened for that, and have yet to be saved.
+    has_joined: bool,
     /// Unsaved stamps of files in the trash.
     pub(super) trash: BTreeMap<Name, Option<Stamp>>,
 }
 
 impl<'a> Ledger<'a> {
     pub(super) fn open(base: &'a Base, marker: Option<Marker>) -> Result<Self, BaseError> {
-        Ok(Ledger { base, header: base.read_header()?, marker, trash: BTreeMap::new() })
+        let header = base.read_header()?;
+        let is_elsewhere = header.as_ref().is_some_and(|header| Some(header.marker) != marker);
+        let is_copied = (is_elsewhere || base.is_copy()?) && !known_bug::is_back(KnownBug::MarkerIgnored);
+        Ok(Ledger { base, header, marker, is_copied, has_joined: false, trash: BTreeMap::new() })
     }
 
-    /// Whether the base was written in another state folder. Its files may then be older than it says, or be missing.
     pub(super) fn is_copied(&self) -> bool {
-        self.header.as_ref().is_some_and(|header| Some(header.marker) != self.marker)
-            && !known_bug::is_back(KnownBug::MarkerIgnored)
+        self.is_copied
+    }
+
+    /// Weakens the rows of a copied base. It is called whenever both sides have been read, and so before anything is saved.
+    pub(super) fn join_copy(&mut self, planner: &mut Planner) {
+        if mem::take(&mut self.is_copied) {
+            planner.tree.join_copy();
+            self.has_joined = true;
+        }
     }
 
     /// Excluded names lose their rows, so that their absence is no deletion when they are included again.
@@ -35,9 +48,10 @@ impl<'a> Ledger<'a> {
                 if side == Side::Here { header.is_held_here } else { header.is_held_there }
             })
         };
-        let (mut loader, is_copied) = (Loader::default(), self.is_copied());
+        let mut loader = Loader::default();
+        self.base.read_marks(|mark, name, value| loader.add_mark(mark, name, value))?;
         self.base.read_rows(|name, agreed| {
-            if is_copied || name.is_in_state_folder() || folder.admit(&name).is_err() {
+            if name.is_in_state_folder() || folder.admit(&name).is_err() {
                 loader.discard_row(name);
             } else {
                 loader.add_row(name, agreed);
@@ -60,11 +74,18 @@ impl<'a> Ledger<'a> {
                 && header
                     == Header { store: Identity { index: store.index, ..saved.store.clone() }, ..*saved }
         };
-        if self.header.as_ref().is_some_and(is_saved) && !planner.tree.has_unsaved() && self.trash.is_empty()
-        {
+        let has_changes =
+            mem::take(&mut self.has_joined) || planner.tree.has_unsaved() || !self.trash.is_empty();
+        if self.header.as_ref().is_some_and(is_saved) && !has_changes {
             return Ok(());
         }
-        self.base.commit(&header, planner.tree.take_unsaved(), mem::take(&mut self.trash).into_iter())?;
+        let marks = planner.tree.marks.take_unsaved();
+        self.base.commit(
+            &header,
+            planner.tree.take_unsaved(),
+            mem::take(&mut self.trash).into_iter(),
+            marks,
+        )?;
         self.header = Some(header);
         Ok(())
     }

@@ -33,7 +33,10 @@ pub(super) async fn list_store<S: Sides>(
             match admit_name(guard.folder(), &text) {
                 Ok(Some(name)) => tree.borrow_mut().see_listed(&name, record),
                 Ok(None) => {}
-                Err(trouble) => refused.push((text, trouble)),
+                Err(trouble) => {
+                    tree.borrow_mut().new_names.see_refused_there(&text, Some(record));
+                    refused.push((text, trouble));
+                }
             }
         }
     }
@@ -47,7 +50,10 @@ pub(super) fn follow_change(folder: &impl Folder, planner: &mut Planner, change:
     match admit_name(folder, &change.name) {
         Ok(Some(name)) => planner.tree.follow(&name, change.index, change.record),
         Ok(None) => return false,
-        Err(trouble) => planner.refuse(change.name, change.record.map(|_| trouble)),
+        Err(trouble) => {
+            planner.tree.new_names.see_refused_there(&change.name, change.record);
+            planner.refuse(change.name, change.record.map(|_| trouble));
+        }
     }
     true
 }

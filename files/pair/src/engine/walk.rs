@@ -6,14 +6,15 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
+use std::mem;
 use std::sync::Arc;
 
 use futures_util::stream::{self, FuturesUnordered, StreamExt};
 
 use crate::batch::{Guard, Halt, Sides};
 use crate::known_bug::{self, KnownBug};
-use crate::plan::{Here, Local, Tree};
-use crate::{Folder, FolderError, Found, Name, Skip, Stop, Trouble};
+use crate::plan::{Here, Local, Tree, mount_points};
+use crate::{Folder, FolderError, Found, Name, Skip, Skipped, Stop, Trouble};
 
 const MAX_LOOKS: usize = 64;
 const MAX_LISTS: usize = 8;
@@ -32,9 +33,23 @@ impl<S: Sides> Walk<'_, '_, S> {
         let looks = stream::iter(&paths).map(|path| self.look_at(path)).buffer_unordered(MAX_LOOKS);
         let folders: Vec<Option<Name>> = looks.collect().await;
         let listed = self.list_folders(folders.into_iter().flatten().collect()).await;
+        let skipped = mem::take(&mut self.tree.borrow_mut().skipped);
+        let behind =
+            if skipped.is_empty() { Vec::new() } else { self.guard.folder().examine(&skipped).await };
         self.guard.check_marker().await?;
         listed.map_err(Stop::Folder)?;
-        paths.iter().for_each(|path| self.tree.borrow_mut().end_walk(path));
+        let mut tree = self.tree.borrow_mut();
+        for (name, behind) in skipped.iter().zip(behind) {
+            match behind {
+                Skipped::MountPoint => mount_points::see_mounted(&mut tree, name),
+                Skipped::Files(stamps) => tree.new_names.see_refused_here(name, &stamps),
+                Skipped::Other => {}
+            }
+        }
+        for path in &paths {
+            mount_points::see_missing(&mut tree, path);
+            tree.end_walk(path);
+        }
         Ok(())
     }
 
@@ -86,8 +101,10 @@ impl<S: Sides> Walk<'_, '_, S> {
             (Err(Skip::Excluded), _) | (_, Found::Absent | Found::Twin) => return None,
             (_, Found::Unknown(_)) if known_bug::is_back(KnownBug::UnknownIsAbsent) => return None,
             (Err(Skip::Refused(why)), _) | (_, Found::Unknown(why)) => {
+                self.tree.borrow_mut().skipped.push(name.clone());
                 Here::Unknown(Arc::new(Trouble::Unsupported(why)))
             }
+            _ if mount_points::is_known(&self.tree.borrow(), &name) => return None,
             (Ok(()), Found::File(file)) => Here::File(Local { file, content: None }),
             // It is noted once it has been listed.
             (Ok(()), Found::Folder) => return Some(name),

@@ -54,12 +54,17 @@ impl Contents {
             .map(|(_, name)| name)
     }
 
+    /// The files of this size and time, whatever their content.
+    pub(super) fn find_alike(&self, size: u64, modified: Modified) -> impl Iterator<Item = &Name> {
+        let first = Fingerprint::new(size, modified, Hash::from([0; Hash::BYTES]));
+        self.0
+            .range((first, Name::top())..)
+            .take_while(move |(other, _)| (other.size, other.modified_ms) == (size, first.modified_ms))
+            .map(|(_, name)| name)
+    }
+
     /// Whether a file of this size and time could match, so that it is worth reading.
     pub(super) fn may_have(&self, size: u64, modified: Modified) -> bool {
-        let first = Fingerprint::new(size, modified, Hash::from([0; Hash::BYTES]));
-        let next = self.0.range((first, Name::top())..).next();
-        next.is_some_and(|(fingerprint, _)| {
-            (fingerprint.size, fingerprint.modified_ms) == (size, first.modified_ms)
-        })
+        self.find_alike(size, modified).next().is_some()
     }
 }

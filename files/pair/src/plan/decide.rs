@@ -5,18 +5,23 @@
 //! - No step is taken for a name of which a side is unknown.
 //! - No step gives a side a file and a folder of the same name.
 
+use super::marks::Mark;
+use super::open_editors;
 use super::row::{Agreed, Content, Here, Local, Row, Synced, There};
 use super::task::{Displaced, Fate, Step};
 use super::tree::Tree;
 use crate::known_bug::{self, KnownBug};
-use crate::{Condition, Name, Record, Trouble};
+use crate::{Condition, Name, Record, Stamp, Trouble};
 
 pub(super) fn decide_step(tree: &Tree, name: &Name) -> Step {
     let row = tree.row(name.as_str());
     let step = match (check_known(&row), name.is_folder()) {
         (Some(step), _) => step,
         (None, true) => decide_folder(tree, name, &row),
-        (None, false) => yield_to_folder(tree, name, &row, keep_later_name(tree, name, decide_file(&row))),
+        (None, false) => {
+            let step = keep_later_name(tree, name, decide_file(&row));
+            yield_to_folder(tree, name, &row, open_editors::keep_replaced(tree, name, &row, step))
+        }
     };
     if matches!(step, Step::Rest | Step::Wait | Step::Stat { .. }) || !is_blocked(tree, name, &step) {
         step
@@ -40,6 +45,9 @@ fn check_known(row: &Row) -> Option<Step> {
 fn decide_file(row: &Row) -> Step {
     let is_void = row.has_fallen() && !known_bug::is_back(KnownBug::EpochIgnored);
     let base = row.synced().filter(|_| !is_void);
+    if let Some(copied) = base.filter(|base| base.is_copied()) {
+        return decide_copied(row, copied);
+    }
     let Here::File(local) = row.here else {
         return match row.record() {
             None => note(row, None),
@@ -72,11 +80,32 @@ fn decide_file(row: &Row) -> Step {
     }
 }
 
-/// In a conflict with what a restore has brought back, the local file keeps the name. Other laptops then have no conflict.
+/// The row has come with a copy of the folder, which may lack files or have older ones. An unedited file follows the store, whatever its
+/// attributes. For any other, the row counts for nothing.
+fn decide_copied(row: &Row, copied: Synced) -> Step {
+    let Here::File(local) = row.here else { return Step::Note(None) };
+    let Some(Content { hash, .. }) = local.content else { return Step::Hash(local.file) };
+    let is_unedited = hash == copied.content.hash;
+    let displaced = Displaced { stamp: local.file.stamp, hash, fate: Fate::Trash, own_bit: None };
+    match row.record() {
+        None if is_unedited => Step::Displace(displaced),
+        Some(record) if is_unedited && record.hash != hash => {
+            Step::Fetch { record, displaced: Some(displaced) }
+        }
+        _ => decide_file(&Row { base: None, ..row.clone() }),
+    }
+}
+
+/// After a restore of the cluster, the local file keeps the name against a record that the restore has brought back. Against one that
+/// another laptop has given back since, it does if it is the later one. Both versions stay, so a wrong clock loses nothing.
 fn keep_later_name(tree: &Tree, name: &Name, step: Step) -> Step {
+    let is_later = |stamp: Stamp, record: Record| {
+        let lost = tree.marks.get(Mark::Lost, name);
+        lost.is_some_and(|version| record.version <= version || record.attributes.modified < stamp.modified)
+    };
     match step {
-        Step::Fetch { record, displaced: Some(Displaced { fate: Fate::ConflictCopy, .. }) }
-            if tree.is_outdated(name, record) =>
+        Step::Fetch { record, displaced: Some(Displaced { fate: Fate::ConflictCopy, stamp, .. }) }
+            if is_later(stamp, record) =>
         {
             Step::SetAsideThere(record)
         }

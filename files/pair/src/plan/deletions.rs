@@ -2,6 +2,7 @@
 //!
 //! # Invariants
 //! - Once held, they stay held until the user decides or the files are back, however many files are added meanwhile.
+//! - If one vanished folder is the cause, only that is held. Other deletions go on, unless they are most of what is left.
 //! - A file whose content the other side has under another name does not count: it was renamed.
 //! - Nor do the files of a git repository that keeps its `HEAD`. `git gc` removes most of them, and a reference that was held back would
 //!   hide the newer commits in `packed-refs`.
@@ -11,6 +12,7 @@ use std::mem;
 use std::time::Duration;
 
 use super::contents::{Contents, Fingerprint};
+use super::half_moves::find_new_name;
 use super::row::Synced;
 use super::tree::Tree;
 use crate::{Hash, Name, Side};
@@ -43,6 +45,10 @@ pub(super) struct Deletions {
     permitted: BTreeSet<Name>,
     burst: Option<Burst>,
     pub(super) is_held: bool,
+    /// If only the deletions in this folder are held.
+    pub(super) held_folder: Option<Name>,
+    /// Those that wait outside it.
+    unheld: BTreeSet<Name>,
 }
 
 impl Deletions {
@@ -52,7 +58,7 @@ impl Deletions {
 
     /// Whether some wait for time to pass.
     pub(super) fn is_pending(&self) -> bool {
-        !self.is_held && !self.waiting.is_empty()
+        !self.is_held && !self.waiting.is_empty() || !self.unheld.is_empty()
     }
 
     pub(super) fn find_inode(&self, inode: u64) -> Option<&Name> {
@@ -60,7 +66,8 @@ impl Deletions {
     }
 
     pub(super) fn list_held(&self) -> Vec<Name> {
-        self.waiting.keys().filter(|name| self.is_held && !name.is_folder()).cloned().collect()
+        let is_held = |name: &&Name| self.is_held && !name.is_folder() && !self.unheld.contains(*name);
+        self.waiting.keys().filter(is_held).cloned().collect()
     }
 
     /// Adds a deletion from a pair that had `files` files.
@@ -70,8 +77,11 @@ impl Deletions {
             return;
         }
         self.remove(name);
-        if self.waiting.is_empty() {
+        if !self.is_pending() {
             self.waiting_since = now;
+        }
+        if self.held_folder.as_ref().is_some_and(|folder| !name.as_str().starts_with(folder.as_str())) {
+            self.unheld.insert(name.clone());
         }
         if let Some((fingerprint, inode)) = file {
             if self.waiting_files == 0 && self.is_quiet(now) {
@@ -89,6 +99,7 @@ impl Deletions {
 
     pub(super) fn remove(&mut self, name: &Name) {
         self.permitted.remove(name);
+        self.unheld.remove(name);
         if let Some(Some((fingerprint, inode))) = self.waiting.remove(name) {
             self.waiting_files -= 1;
             self.contents.remove(fingerprint, name);
@@ -117,9 +128,14 @@ impl Deletions {
 
     /// Holds the deletions, or permits and returns them.
     pub(super) fn judge(&mut self, tree: &Tree, side: Side, is_over: bool) -> Vec<Name> {
-        self.is_held &= self.waiting_files > 0;
+        let is_folder_back =
+            self.held_folder.as_ref().is_some_and(|folder| self.list_files(folder).next().is_none());
+        if is_folder_back || self.waiting_files == 0 {
+            (self.is_held, self.held_folder) = (false, None);
+            self.unheld.clear();
+        }
         if self.is_held || self.waiting.is_empty() {
-            return Vec::new();
+            return self.judge_unheld(tree);
         }
         let mut burst = self.burst.take();
         if let Some(burst) = &mut burst {
@@ -137,7 +153,13 @@ impl Deletions {
             };
             if is_doubtful(lost_files) {
                 self.is_held = true;
-                return Vec::new();
+                if is_over && let Some(folder) = self.find_vanished_folder(tree) {
+                    let outside =
+                        self.waiting.keys().filter(|name| !name.as_str().starts_with(folder.as_str()));
+                    self.unheld = outside.cloned().collect();
+                    self.held_folder = Some(folder);
+                }
+                return self.judge_unheld(tree);
             }
             burst.released_files += lost_files;
         }
@@ -146,10 +168,52 @@ impl Deletions {
         names
     }
 
+    /// Holds all that wait, if files are among them.
+    pub(super) fn hold_all(&mut self) {
+        (self.is_held, self.held_folder) = (self.waiting_files > 0, None);
+        self.unheld.clear();
+    }
+
+    fn list_files<'a>(&'a self, folder: &'a Name) -> impl Iterator<Item = &'a Name> {
+        let within = self.waiting.range::<Name, _>(folder..);
+        let within = within.take_while(|(name, _)| name.as_str().starts_with(folder.as_str()));
+        within.filter(|(_, file)| file.is_some()).map(|(name, _)| name)
+    }
+
+    /// The outermost folder that has over nine tenths of the waiting files, and in which no file stays.
+    fn find_vanished_folder(&self, tree: &Tree) -> Option<Name> {
+        let top = Name::top();
+        let median = self.list_files(&top).nth(usize::try_from(self.waiting_files / 2).ok()?)?;
+        let has_vanished = |folder: &Name| {
+            tree.within(folder.as_str())
+                .all(|(name, row)| row.synced().is_none() || self.waiting.contains_key(name))
+        };
+        let folder = median.ancestors().map(Name::of_valid).find(has_vanished)?;
+        let files = self.list_files(&folder).count() as u64;
+        (files * 10 > self.waiting_files * 9).then_some(folder)
+    }
+
+    /// Permits and returns the deletions beside a held folder, or holds them too.
+    fn judge_unheld(&mut self, tree: &Tree) -> Vec<Name> {
+        let names = mem::take(&mut self.unheld);
+        let files = names.iter().filter(|name| !name.is_folder()).count() as u64;
+        let files_beside = tree.files.saturating_sub(self.waiting_files - files);
+        if files * 2 > files_beside {
+            self.hold_all();
+            return Vec::new();
+        }
+        for name in &names {
+            self.remove(name);
+            self.permitted.insert(name.clone());
+        }
+        names.into_iter().collect()
+    }
+
     /// Counts the waiting files whose content the other side has under no name. Each name there makes up for only one of them.
     fn count_lost(&self, tree: &Tree, side: Side) -> u64 {
         let mut lost: BTreeMap<Hash, u64> = BTreeMap::new();
         let names = self.waiting.keys().filter(|name| !self.is_in_kept_repository(name));
+        let names = names.filter(|name| find_new_name(tree, name, side).is_none());
         for synced in names.filter_map(|name| tree.row(name.as_str()).synced()) {
             *lost.entry(synced.content.hash).or_default() += 1;
         }

@@ -8,7 +8,13 @@
 mod contents;
 mod decide;
 mod deletions;
+mod half_moves;
 mod last_copy_guard;
+mod marks;
+pub(crate) mod mount_points;
+mod moved_edits;
+mod old_files;
+mod open_editors;
 mod planner;
 mod renames;
 mod row;
@@ -20,6 +26,7 @@ mod tree;
 mod troubles;
 mod work_queue;
 
+pub(crate) use self::marks::{Mark, MarkChange};
 pub(crate) use self::planner::{Load, Planner};
 pub(crate) use self::row::{Agreed, Content, Here, Local, Synced, There};
 pub(crate) use self::task::{Displaced, Fact, Fate, Source, Step, StepError, Task};

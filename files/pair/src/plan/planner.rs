@@ -5,12 +5,15 @@ use std::time::Duration;
 
 use super::decide::decide_step;
 use super::last_copy_guard::{LastCopyGuard, Precaution};
+use super::marks::Mark;
+use super::old_files::{OldFiles, Verdict};
 use super::renames::Renames;
-use super::row::Agreed;
+use super::row::{Agreed, Here, There};
 use super::task::{Fact, Step, StepError, Task};
 use super::tree::Tree;
 use super::work_queue::{Lane, WorkQueue};
-use crate::{Mode, Name, Order, Report, Side, Trouble, sets};
+use super::{half_moves, mount_points, open_editors};
+use crate::{Hold, Mode, Name, Order, Report, Side, Trouble, sets};
 
 const SIDES: [Side; 2] = [Side::Here, Side::There];
 /// A batch pays for two flushes and a commit, and is repeated after a kill.
@@ -34,6 +37,7 @@ pub(crate) struct Planner {
     work_queue: WorkQueue,
     renames: Renames,
     last_copy_guard: LastCopyGuard,
+    old_files: OldFiles,
     mode: Mode,
     /// Paths on the disk that have to be looked at.
     pub(crate) touched: BTreeSet<Name>,
@@ -47,13 +51,18 @@ pub(crate) struct Planner {
 impl Planner {
     pub(crate) fn new(tree: Tree, mode: Mode, held: impl Fn(Side) -> bool) -> Planner {
         let mut work_queue = WorkQueue::default();
-        SIDES.into_iter().for_each(|side| work_queue.deletions_mut(side).is_held = held(side));
+        for side in SIDES.into_iter().filter(|side| held(*side)) {
+            let deletions = work_queue.deletions_mut(side);
+            deletions.is_held = true;
+            deletions.held_folder = tree.marks.list(Mark::of_held(side)).next().cloned();
+        }
         let (renames, touched) = Default::default();
         Planner {
             tree,
             work_queue,
             renames,
             last_copy_guard: LastCopyGuard::default(),
+            old_files: OldFiles::default(),
             mode,
             touched,
             files_at_listing: None,
@@ -76,6 +85,7 @@ impl Planner {
         self.work_queue.troubles.refused = refused.into_iter().collect();
         self.work_queue.unsorted.extend(self.work_queue.troubles.take_where(|_| true));
         self.work_queue.unsorted.append(&mut self.tree.leftovers);
+        self.tree.drop_stale_marks();
         self.files_at_listing = Some(self.tree.files).filter(|files| *files > 0);
         self.has_explored = false;
     }
@@ -118,15 +128,25 @@ impl Planner {
             self.work_queue.unsorted.extend(self.renames.resume());
             self.sort_changes(now);
         }
-        // A deletion that went ahead of these could be half of a rename.
-        let is_explored = !has_news
-            && self.work_queue.small.is_empty()
-            && self.work_queue.large.is_empty()
-            && !self.renames.is_pending();
+        let is_idle = |planner: &Planner| {
+            let WorkQueue { small, large, .. } = &planner.work_queue;
+            !has_news && small.is_empty() && large.is_empty() && !planner.renames.is_pending()
+        };
+        let is_due = is_idle(self) && (is_timeless || self.old_files.is_quiet(now));
+        if self.old_files.is_pending() && (is_due || !is_timeless && self.old_files.is_overdue(now)) {
+            // A restore may also have deleted what is newer than its backup.
+            if self.old_files.judge(&mut self.tree) {
+                self.work_queue.deletions_mut(Side::There).hold_all();
+            }
+            self.sort_changes(now);
+        }
+        // A deletion that went ahead of these could be half of a rename, or part of a restore.
+        let is_explored = is_idle(self) && !self.old_files.is_pending();
         if is_explored {
             (self.has_explored, self.files_at_listing) = (true, None);
         }
-        let order = self.order.take_if(|_| self.has_explored);
+        let order = self.take_due_order();
+        let is_explored = is_explored && self.has_explored;
         for side in SIDES {
             let deletions = self.work_queue.deletions_mut(side);
             let is_over = is_explored && (is_timeless || deletions.is_quiet(now));
@@ -143,8 +163,23 @@ impl Planner {
                 _ => Vec::new(),
             };
             self.work_queue.unsorted.extend(names);
+            let held_folder = self.work_queue.deletions(side).held_folder.as_ref();
+            self.tree.marks.set_only(Mark::of_held(side), held_folder);
         }
         self.sort_changes(now);
+    }
+
+    /// Takes the order once all that it concerns is known, and carries out what is no deletion.
+    fn take_due_order(&mut self) -> Option<Order> {
+        let order = self.order.filter(|_| self.has_explored)?;
+        let unwalked = mount_points::release(&mut self.tree, order);
+        if !unwalked.is_empty() {
+            self.touched.extend(unwalked);
+            self.has_explored = false;
+            return None;
+        }
+        self.old_files.take_order(&mut self.tree, order);
+        self.order.take()
     }
 
     fn sort_changes(&mut self, now: Duration) {
@@ -177,9 +212,30 @@ impl Planner {
                 self.tree.claim(name);
             }
             batch_bytes += if task.leaving().is_some() { 0 } else { bytes };
+            if matches!(task.step, Step::Put { .. } | Step::PutFolder) {
+                tasks.extend(self.claim_deleted_folders(&task.name));
+            }
             tasks.push(task);
         }
         tasks
+    }
+
+    /// An upload brings back the folders above it that the store has deleted. They need their records again, which have their modes.
+    fn claim_deleted_folders(&mut self, name: &Name) -> Vec<Task> {
+        let is_deleted = |folder: &&str| {
+            let row = self.tree.row(folder);
+            let had_record = matches!(row.base, Some(Agreed::Folder(Some(_))));
+            had_record
+                && row.here == Here::Folder
+                && row.there == There::Absent
+                && !self.tree.is_claimed(folder)
+        };
+        let folders: Vec<Name> = name.ancestors().rev().take_while(is_deleted).map(Name::of_valid).collect();
+        for folder in &folders {
+            self.work_queue.remove(folder);
+            self.tree.claim(folder);
+        }
+        folders.into_iter().map(|folder| Task::new(folder, Step::PutFolder, None)).collect()
     }
 
     fn has_stored_journal(&self, task: &Task) -> bool {
@@ -189,6 +245,18 @@ impl Planner {
 
     /// There is none if the name has to wait, or is planned anew.
     fn make_task(&mut self, name: Name, step: Step, now: Duration) -> Option<Task> {
+        let deleted_side = step.side().filter(|_| step.is_deletion());
+        let hold = match self.old_files.check_step(&self.tree, &name, &step, now) {
+            Some(Verdict::Wait) => return None,
+            Some(Verdict::Reject(step)) => return Some(Task::new(name, step, None)),
+            Some(Verdict::Hold) => Some(Hold::OldFile),
+            None => deleted_side.and_then(|side| half_moves::hold_deletion(&mut self.tree, &name, side)),
+        };
+        if let Some(hold) = hold {
+            self.work_queue.remove(&name);
+            self.work_queue.troubles.insert(&name, Trouble::Held(hold), now);
+            return None;
+        }
         match self.last_copy_guard.check_step(&self.tree, &name, &step) {
             None => self.renames.make_task(&self.tree, &self.work_queue, name, step, now),
             Some(Precaution::Rewrite(task)) => Some(*task),
@@ -225,6 +293,8 @@ impl Planner {
         match fact {
             Fact::Base(name, base) => {
                 self.work_queue.troubles.forget_failures(&name);
+                self.old_files.forget(&name);
+                self.renames.moved_edits.forget(&name);
                 self.tree.set_base(&name, base);
             }
             Fact::Here(name, here) => self.tree.update(&name, |row, _| row.here = here),
@@ -252,18 +322,23 @@ impl Planner {
             Fact::Failed(name, StepError::Trouble(trouble)) => {
                 self.work_queue.troubles.insert(&name, trouble, now)
             }
-            Fact::InTrash(..) | Fact::LeftTrash(_) | Fact::Did(_) => {}
+            Fact::Did(action) => open_editors::take_action(&mut self.tree, &action),
+            Fact::InTrash(..) | Fact::LeftTrash(_) => {}
         }
     }
 
     /// Whether planning again would change something, without any news and without time passing.
     pub(crate) fn can_advance(&self) -> bool {
-        !self.touched.is_empty() || !self.tree.changed.is_empty() || !self.work_queue.unsorted.is_empty()
+        !self.touched.is_empty()
+            || !self.tree.changed.is_empty()
+            || self.tree.new_names.has_woken()
+            || !self.work_queue.unsorted.is_empty()
     }
 
     /// Whether nothing is left to do but what needs the user or a later attempt.
     pub(crate) fn is_settled(&self) -> bool {
         let is_waiting = self.renames.is_pending()
+            || self.old_files.is_pending()
             || SIDES.into_iter().any(|side| self.work_queue.deletions(side).is_pending());
         !is_waiting
             && !self.can_advance()
@@ -278,6 +353,7 @@ impl Planner {
         deletions
             .into_iter()
             .chain([self.renames.next_deadline(now), self.work_queue.troubles.next_deadline()])
+            .chain([self.old_files.next_deadline(now)])
             .flatten()
             .min()
     }

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use super::contents::Fingerprint;
 use super::decide::decide_step;
+use super::moved_edits::{Detour, MovedEdits};
 use super::row::{Here, Local, Row};
 use super::task::{Source, Step, Task};
 use super::tree::Tree;
@@ -26,12 +27,13 @@ const LONGEST_PATIENCE: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
 pub(super) struct Renames {
-    /// New files in the store that may turn out to be renamed.
+    /// Names that may turn out to be part of a rename.
     deferred: BTreeSet<Name>,
     first_at: Duration,
     last_at: Duration,
     /// Those that have waited already.
     resumed: BTreeSet<Name>,
+    pub(super) moved_edits: MovedEdits,
 }
 
 impl Renames {
@@ -45,6 +47,14 @@ impl Renames {
         now: Duration,
     ) -> Option<Task> {
         let has_waited = self.resumed.remove(&name);
+        match self.moved_edits.check_step(tree, &name, &step, has_waited) {
+            Some(Detour::Task(task)) => return Some(*task),
+            Some(Detour::Wait) => {
+                self.defer(name, now);
+                return None;
+            }
+            None => {}
+        }
         let search = Search { tree, work_queue, name: &name };
         let (step, source) = match step {
             Step::Put { local, attributes, condition } => {
@@ -58,9 +68,7 @@ impl Renames {
                 let source = search.find_here(record);
                 let is_copy = source.as_ref().is_some_and(|source| !source.is_leaving);
                 if is_copy && !has_waited || source.is_none() && search.has_unread_here(record) {
-                    self.first_at = if self.deferred.is_empty() { now } else { self.first_at };
-                    self.last_at = now;
-                    self.deferred.insert(name);
+                    self.defer(name, now);
                     return None;
                 }
                 (step, source.filter(|_| !is_copy || record.size > CHEAP_BYTES))
@@ -68,6 +76,12 @@ impl Renames {
             step => (step, None),
         };
         Some(Task::new(name, step, source))
+    }
+
+    fn defer(&mut self, name: Name, now: Duration) {
+        self.first_at = if self.deferred.is_empty() { now } else { self.first_at };
+        self.last_at = now;
+        self.deferred.insert(name);
     }
 
     pub(super) fn is_pending(&self) -> bool {

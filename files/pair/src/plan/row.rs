@@ -6,6 +6,8 @@ use crate::{Attributes, Hash, LocalFile, Modified, Record, Trouble};
 
 /// No disk that we support has a coarser clock.
 const TICK_NS: u128 = 2_000_000_000;
+/// The change time of a row that has come with a copy of the state folder. No real file has it.
+const COPIED_NS: i64 = i64::MIN + 1;
 
 /// The three states of a name. A path has two rows, one as a file and one as a folder.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -137,6 +139,16 @@ impl Synced {
         Local { file: self.file, content: Some(self.content) }
     }
 
+    /// Whether the row was written in another state folder. It then proves only that a file with its content is unedited.
+    pub(super) fn is_copied(self) -> bool {
+        self.file.stamp.changed_ns == COPIED_NS
+    }
+
+    pub(super) fn to_copied(self) -> Synced {
+        let stamp = crate::Stamp { inode: 0, changed_ns: COPIED_NS, ..self.file.stamp };
+        Synced { file: LocalFile { stamp, ..self.file }, ..self }
+    }
+
     /// The record that the store had, given its attributes.
     pub(crate) fn record(self, attributes: Attributes) -> Record {
         Record {
@@ -160,7 +172,7 @@ impl Content {
     }
 }
 
-fn nanos(time: Modified) -> i128 {
+pub(super) fn nanos(time: Modified) -> i128 {
     i128::from(time.seconds) * 1_000_000_000 + i128::from(time.nanos)
 }
 

@@ -32,6 +32,14 @@ pub(crate) enum Step {
     },
     /// The file in the store makes way for a folder, or for a later version after a restore.
     SetAsideThere(Record),
+    /// The file in the store is kept as a conflict copy, before an edit replaces it that may not have been made from it.
+    CopyAsideThere(Record),
+    /// The file was moved here, and edited in the store under the name of the source. That record is renamed.
+    MoveEdit {
+        record: Record,
+        /// The local file, with the version that it had under its former name.
+        base: Synced,
+    },
     Fetch {
         record: Record,
         displaced: Option<Displaced>,
@@ -73,6 +81,8 @@ pub(crate) enum Fate {
     /// The store has had this content, and somebody has replaced or deleted it.
     Trash,
     ConflictCopy,
+    /// It has come from a backup, and the user wants what the store has.
+    Rejected,
 }
 
 /// A step that a batch has claimed.
@@ -89,6 +99,7 @@ pub(crate) struct Task {
 #[derive(Clone, Debug)]
 pub(crate) struct Source {
     pub(crate) name: Name,
+    /// For a fetch, other content than that of the record is an edit, which follows its file.
     pub(crate) synced: Synced,
     /// It is to be deleted, so this is a rename. The task has claimed it too.
     pub(crate) is_leaving: bool,
@@ -131,9 +142,12 @@ impl Step {
             Step::Rest | Step::Wait | Step::Skip(_) | Step::Hash(_) | Step::Stat { .. } | Step::Note(_) => {
                 None
             }
-            Step::Put { .. } | Step::PutFolder | Step::Delete { .. } | Step::SetAsideThere(_) => {
-                Some(Side::There)
-            }
+            Step::Put { .. }
+            | Step::PutFolder
+            | Step::Delete { .. }
+            | Step::SetAsideThere(_)
+            | Step::CopyAsideThere(_)
+            | Step::MoveEdit { .. } => Some(Side::There),
             Step::Fetch { .. }
             | Step::Adopt { .. }
             | Step::AdoptBit { .. }
@@ -248,8 +262,21 @@ impl Task {
                 facts.push(Fact::Deleted(name.clone(), record.version));
                 Some(Verb::Conflict { copy })
             }
+            Step::CopyAsideThere(record) => {
+                let copy = name_copy(name, record.hash);
+                facts.push(Fact::Wrote(copy.clone(), Record { version: PREDICTED_VERSION, ..record }));
+                Some(Verb::Conflict { copy })
+            }
+            Step::MoveEdit { record, base } => {
+                facts.push(Fact::Wrote(name.clone(), Record { version: PREDICTED_VERSION, ..record }));
+                facts.push(Fact::Base(name.clone(), Some(Agreed::File(base))));
+                facts.extend(self.leaving().map(|source| Fact::Deleted(source.name.clone(), record.version)));
+                Some(written(0))
+            }
             Step::Fetch { record, .. } => {
                 facts.extend(arrived(record));
+                let edit = self.leaving().filter(|source| source.synced.content.hash != record.hash);
+                facts.extend(edit.map(|source| Fact::Here(name.clone(), Here::File(source.synced.local()))));
                 facts.extend(self.leaving().into_iter().flat_map(|source| Fact::forget(&source.name)));
                 Some(written(record.size))
             }

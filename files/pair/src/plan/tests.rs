@@ -208,7 +208,7 @@ fn begin(mode: Mode, base: &Files, here: &Files, there: &Files) -> Trial {
     trial
 }
 
-/// The sides end up equal. Every name that a side has written keeps its content, perhaps as a conflict copy. What a side has left alone
+/// The sides end up equal. Every name that a side has written keeps its content, perhaps as a conflict copy or where its file was moved. What a side has left alone
 /// follows the other one, and if only one side has changed, the other becomes just like it.
 #[test]
 fn perturbed_trees_converge_and_lose_nothing() {
@@ -240,12 +240,28 @@ fn perturbed_trees_converge_and_lose_nothing() {
             })
         };
         let is_kept = |name: &Name, content: u64| {
-            end.iter().any(|(other, found)| *found == content && (other == name || is_copy_of(other, name)))
+            let has_followed = |other: &Name| {
+                let verb = Verb::Move { from: name.clone() };
+                other.leaf() == name.leaf()
+                    && trial.actions.iter().any(|action| action.name == *other && action.verb == verb)
+            };
+            end.iter().any(|(other, found)| {
+                *found == content && (other == name || is_copy_of(other, name) || has_followed(other))
+            })
+        };
+        let is_replaced_by_edit = |name: &Name, content: u64| {
+            let formers =
+                base.iter().filter(|(former, old)| **old == content && former.leaf() == name.leaf());
+            let mut edits = formers.flat_map(|(former, _)| [here.get(former), there.get(former)]).flatten();
+            edits.any(|edit| *edit != content && end.get(name) == Some(edit))
         };
         let mut wanted = BTreeSet::new();
         for (name, content) in here.iter().chain(&there).filter(|(name, _)| !name.is_folder()) {
             if base.get(name) != Some(content) || here.get(name) == there.get(name) {
-                assert!(is_kept(name, *content), "{name} is lost: {story}");
+                assert!(
+                    is_kept(name, *content) || is_replaced_by_edit(name, *content),
+                    "{name} is lost: {story}"
+                );
                 wanted.insert(*content);
             }
         }
@@ -331,6 +347,22 @@ fn many_deletions_are_held_until_the_user_decides() {
         (emptied.planner.report().held_here.len(), emptied.read_side(Side::Here)),
         (3, numbered(0..9))
     );
+}
+
+/// Other deletions pass a held folder, until they are most of the rest.
+#[test]
+fn only_a_vanished_folder_is_held() {
+    let random = &mut SmallRng::seed_from_u64(0);
+    let loose = |count| (0..count).map(|number| (format!("loose{number}"), number + 100));
+    let build = || (0..40).map(|number| (format!("build/{}/{number}", number % 2), number + 1));
+    let all = files(build().chain(loose(6)));
+    let mut trial = begin(Mode::Once, &all, &files(loose(5)), &all);
+    for (left, held, stored) in [(5, 40, 5), (4, 40, 4), (1, 43, 4)] {
+        trial.see_here(&files(loose(left)));
+        trial.run(random, 0);
+        assert_eq!(trial.planner.report().held_there.len(), held);
+        assert_eq!(trial.read_side(Side::There), files(build().chain(loose(stored))));
+    }
 }
 
 /// `git gc` removes most files of a repository, and the reference whose successor is in `packed-refs`.

@@ -9,6 +9,9 @@ use std::mem;
 use std::ops::Bound;
 
 use super::contents::{Contents, Fingerprint};
+use super::half_moves::NewNames;
+use super::marks::{Mark, Marks};
+use super::old_files::{self, Rewritten};
 use super::row::{Agreed, Here, Row, There};
 use super::slot::{Slot, unpack_same};
 use crate::{Name, Record, conflict};
@@ -40,8 +43,11 @@ pub(crate) struct Tree {
     pub(super) leftovers: BTreeSet<Name>,
     /// Something has left the disk, which may have been in the way of its twin.
     pub(super) has_made_room: bool,
-    /// The records that were older than the base at a join, by their versions. They are not saved: that only decides which file keeps the name.
-    outdated: BTreeMap<Name, u64>,
+    pub(crate) marks: Marks,
+    pub(crate) new_names: NewNames,
+    pub(super) rewritten: Rewritten,
+    /// The names that the running walk has left out.
+    pub(crate) skipped: Vec<Name>,
     /// The feed has passed this log entry.
     followed: u64,
     walk: u32,
@@ -92,6 +98,8 @@ impl Tree {
     }
 
     fn update_indexes(&mut self, name: Name, old: &Row, new: &Row) {
+        self.new_names.update(&name, old, new);
+        old_files::note_change(self, &name, old, new);
         if old.base != new.base {
             if let Some(synced) = old.synced() {
                 self.contents.remove(Fingerprint::of(synced), &name);
@@ -99,6 +107,7 @@ impl Tree {
             }
             if let Some(synced) = new.synced() {
                 self.contents.insert(Fingerprint::of(synced), &name);
+                self.marks.remove(Mark::Lost, &name);
                 self.files += 1;
             }
             self.unsaved.insert(name.clone());
@@ -118,7 +127,7 @@ impl Tree {
     }
 
     pub(crate) fn has_unsaved(&self) -> bool {
-        !self.unsaved.is_empty()
+        !self.unsaved.is_empty() || self.marks.has_unsaved()
     }
 
     /// The rows of the base that have to be saved.
@@ -131,6 +140,12 @@ impl Tree {
 
     pub(crate) fn begin_walk(&mut self) {
         self.walk = self.walk.wrapping_add(1);
+        self.skipped.clear();
+    }
+
+    /// Whether the running walk has found this name.
+    pub(super) fn is_walked(&self, name: &Name) -> bool {
+        self.slots.get(name).is_some_and(|slot| slot.walk == self.walk)
     }
 
     /// Notes what the walk has found.
@@ -164,6 +179,7 @@ impl Tree {
     pub(crate) fn begin_listing(&mut self, index: u64) {
         self.listing = self.listing.wrapping_add(1);
         self.followed = index;
+        self.new_names.begin_listing();
         self.claimed.values_mut().for_each(|missed| missed.listing = true);
     }
 
@@ -253,17 +269,31 @@ impl Tree {
 
     /// Drops each row of the base that the store does not have just so. Nothing is then deleted or replaced on its word.
     pub(crate) fn join(&mut self) {
-        let fallen = self.within("").filter(|(_, row)| row.has_fallen());
-        self.outdated =
-            fallen.filter_map(|(name, row)| Some((name.clone(), row.record()?.version))).collect();
         let doubtful = self.within("").filter(|(_, row)| row.base.is_some() && !row.is_same_there());
-        let doubtful: Vec<Name> = doubtful.map(|(name, _)| name.clone()).collect();
-        doubtful.iter().for_each(|name| self.set_base(name, None));
+        let doubtful: Vec<_> =
+            doubtful.map(|(name, row)| (name.clone(), row.synced().map(|synced| synced.version))).collect();
+        for (name, version) in doubtful {
+            self.set_base(&name, None);
+            if let Some(version) = version {
+                self.marks.set(Mark::Lost, &name, version);
+            }
+        }
     }
 
-    /// Whether a restore has brought back this record, and the disk has had a later one.
-    pub(super) fn is_outdated(&self, name: &Name, record: Record) -> bool {
-        self.outdated.get(name) == Some(&record.version)
+    /// Weakens all rows of a base that was written in another state folder. Nothing is then deleted or replaced in the store on its word.
+    pub(crate) fn join_copy(&mut self) {
+        let weaken = |(name, row): (&Name, Row)| match row.base? {
+            Agreed::File(synced) => Some((name.clone(), Some(Agreed::File(synced.to_copied())))),
+            Agreed::Folder(_) => (row.here != Here::Folder).then(|| (name.clone(), None)),
+        };
+        let weakened: Vec<_> = self.within("").filter_map(weaken).collect();
+        weakened.into_iter().for_each(|(name, base)| self.set_base(&name, base));
+    }
+
+    /// Drops the marks of paths that neither the base nor a side has.
+    pub(super) fn drop_stale_marks(&mut self) {
+        let slots = &self.slots;
+        self.marks.retain(|name| slots.contains_key(name) || slots.contains_key(name.as_path()));
     }
 
     pub(super) fn is_claimed(&self, name: &str) -> bool {
@@ -315,6 +345,10 @@ impl Loader {
             }
         }
         self.slots.push((name, slot));
+    }
+
+    pub(crate) fn add_mark(&mut self, mark: Mark, name: Name, value: u64) {
+        self.tree.marks.load(mark, name, value);
     }
 
     /// Has a row removed from the base instead.

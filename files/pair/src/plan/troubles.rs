@@ -43,6 +43,7 @@ impl RetryTable {
         self.remove(name);
         let pause = match trouble {
             Trouble::Unsupported(_) | Trouble::Twin | Trouble::Denied(_) | Trouble::SideFile => None,
+            Trouble::Held(_) => None,
             Trouble::Unfinished | Trouble::Database { .. } => Some(WAIT_PAUSE),
             Trouble::Restless | Trouble::Failed(_) => {
                 let failures = self.failures.entry(name.clone()).or_default();

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::decide::decide_step;
 use super::deletions::Deletions;
+use super::open_editors::{self, Sign};
 use super::task::Step;
 use super::tree::Tree;
 use super::troubles::RetryTable;
@@ -71,6 +72,8 @@ pub(super) struct WorkQueue {
     pub(super) troubles: RetryTable,
     /// Names to be sorted again although their own rows are unchanged.
     pub(super) unsorted: BTreeSet<Name>,
+    /// What the sorted names have shown about conflicts.
+    signs: Vec<Sign>,
 }
 
 impl WorkQueue {
@@ -97,6 +100,7 @@ impl WorkQueue {
 
     /// Sorts the names whose rows have changed, and those whose steps depend on them. `files` is the size of the pair before these changes.
     pub(super) fn sort_changes(&mut self, tree: &mut Tree, files: u64, now: Duration) {
+        tree.changed.extend(tree.new_names.take_woken());
         let changed = std::mem::take(&mut tree.changed);
         let mut parent = "";
         for name in &changed {
@@ -114,6 +118,7 @@ impl WorkQueue {
         }
         let unsorted = std::mem::take(&mut self.unsorted);
         changed.union(&unsorted).for_each(|name| self.sort_name(tree, name, files, now));
+        self.signs.drain(..).for_each(|sign| open_editors::take_sign(tree, sign));
     }
 
     /// Has the names sorted again that may have waited for a batch with these.
@@ -140,6 +145,7 @@ impl WorkQueue {
             return;
         }
         let step = decide_step(tree, name);
+        self.signs.extend(open_editors::read_sign(tree, name, &step));
         [&mut self.small, &mut self.large, &mut self.blocked]
             .into_iter()
             .for_each(|queue| queue.remove(name));

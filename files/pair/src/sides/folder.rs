@@ -51,6 +51,17 @@ pub enum Skip {
     Refused(String),
 }
 
+/// What is behind a name that a walk has left out.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Skipped {
+    /// Another file system.
+    MountPoint,
+    /// The name is refused. These files are at or below it.
+    Files(Vec<Stamp>),
+    /// Anything else, or it cannot be read.
+    Other,
+}
+
 /// The identity of the state folder: its inode. A copy has another one, and mounting the disk again keeps it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Marker(pub u64);
@@ -102,6 +113,9 @@ pub trait Folder {
     /// All that a folder holds directly, in any order, by full names as the disk spells them. Only those of [`Found::Folder`] end with a
     /// slash. Fails rather than leave out a name that was there all the time. Excluded names may be left out.
     async fn list(&self, folder: &Name) -> Result<Vec<(Name, Found)>, FolderError>;
+
+    /// Looks behind names that are [refused](Skip::Refused) or [unknown](Found::Unknown). There is a result for each, in order.
+    async fn examine(&self, names: &[Name]) -> Vec<Skipped>;
 
     /// Reads a file, without holding it in memory. The engine compares its stamps before and after.
     async fn hash(&self, name: &Name) -> Result<Hash, FolderError>;

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 
 use gossamer_pair::{
-    Attributes, Folder, FolderError, Found, Hash, LocalFile, Marker, Name, STATE_FOLDER, Skip, Touched,
+    Attributes, Folder, FolderError, Found, Hash, LocalFile, Marker, Name, STATE_FOLDER, Skip, Skipped,
+    Touched,
 };
 use rand::seq::SliceRandom;
 
@@ -78,6 +79,7 @@ fn describe(disk: &Disk, node: Node) -> Found {
     match node {
         Node::Folder => Found::Folder,
         Node::Link => Found::Unknown("a link".into()),
+        Node::MountPoint => Found::Unknown("another disk".into()),
         Node::File(id) => {
             let file = disk.volume.file(id);
             Found::File(LocalFile {
@@ -162,6 +164,23 @@ impl Folder for LocalFolder {
         let mut listed = self.call("list", path, unmounted, list).await?.0;
         listed.shuffle(&mut self.0.enter().random);
         Ok(listed)
+    }
+
+    async fn examine(&self, names: &[Name]) -> Vec<Skipped> {
+        self.0.pause().await;
+        let disk = &self.0.enter().disks[self.0.laptop];
+        let read_stamp = |(_, node)| match node {
+            Node::File(id) => Some(disk.volume.file(id).stamp()),
+            _ => None,
+        };
+        let examine = |path: &str| match disk.volume.node(path) {
+            Some(Node::MountPoint) => Skipped::MountPoint,
+            _ if disk.is_refused(path) => {
+                Skipped::Files(disk.volume.list_within(path).into_iter().filter_map(read_stamp).collect())
+            }
+            _ => Skipped::Other,
+        };
+        names.iter().map(|name| examine(name.as_path())).collect()
     }
 
     async fn hash(&self, name: &Name) -> Result<Hash, FolderError> {

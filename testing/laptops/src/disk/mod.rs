@@ -111,7 +111,7 @@ impl Disk {
     }
 
     pub(crate) fn is_behind_link(&self, path: &str) -> bool {
-        descend(path).any(|above| self.volume.node(above) == Some(Node::Link))
+        descend(path).any(|above| matches!(self.volume.node(above), Some(Node::Link | Node::MountPoint)))
     }
 
     /// Whether an open file keeps this path from being renamed or removed.

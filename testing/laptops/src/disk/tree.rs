@@ -20,6 +20,8 @@ pub(crate) enum Node {
     File(FileId),
     Folder,
     Link,
+    /// Another disk, whose files are not modelled.
+    MountPoint,
 }
 
 /// Paths that are set or removed in one step, in this order.
@@ -45,7 +47,7 @@ impl Tree {
         let unflushed = self.unflushed.iter().flatten().filter_map(|(_, node)| node.as_ref());
         self.durable.values().chain(unflushed).filter_map(|node| match node {
             Node::File(file) => Some(*file),
-            Node::Folder | Node::Link => None,
+            Node::Folder | Node::Link | Node::MountPoint => None,
         })
     }
 

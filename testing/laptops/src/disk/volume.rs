@@ -78,7 +78,7 @@ impl Volume {
     pub(crate) fn read(&self, node: Node) -> Option<Content> {
         match node {
             Node::File(id) => Some(self.file(id).content),
-            Node::Folder | Node::Link => None,
+            Node::Folder | Node::Link | Node::MountPoint => None,
         }
     }
 
@@ -86,8 +86,11 @@ impl Volume {
         self.list_within(top).iter().filter_map(|(_, node)| self.read(*node)).collect()
     }
 
+    /// With the old files that the user has rejected, which stay for good.
     pub(crate) fn list_visible_contents(&self) -> impl Iterator<Item = Content> {
-        self.list_visible().filter_map(|(_, node)| self.read(node))
+        let is_rejected = |path: &str| path.split('/').nth(1) == Some("rejected");
+        let kept = self.tree.names.iter().filter(move |(path, _)| !is_state(path) || is_rejected(path));
+        kept.filter_map(|(_, node)| self.read(*node))
     }
 
     /// What is in the trash under the hash of another content, and so has yet to come back.

@@ -6,6 +6,7 @@ use rand::RngExt;
 use super::feed::Changes;
 use super::{Stored, Write};
 use crate::content::Content;
+use crate::disk::paths::is_within;
 use crate::disk::{Mount, find_file};
 use crate::world::{Seat, World};
 
@@ -53,6 +54,9 @@ impl Connection {
         let access = &world.cluster.access[self.0.laptop];
         if !access.may_write(&write.name) {
             return Err(StoreError::Denied("no right".into()));
+        }
+        if access.full.as_ref().is_some_and(|top| is_within(&write.name, top)) {
+            return Err(StoreError::Failed("the quota is exceeded".into()));
         }
         let loses_answer = access.is_flaky && world.one_in(3);
         if loses_answer && world.random.random() {

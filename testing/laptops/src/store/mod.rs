@@ -56,6 +56,8 @@ pub(crate) struct Access {
     pub(crate) is_flaky: bool,
     pub(crate) hidden: Option<String>,
     pub(crate) read_only: Option<String>,
+    /// There is no room at or below this path.
+    pub(crate) full: Option<String>,
     /// A feed that began before this was last raised has a gap.
     pub(crate) gaps: u64,
 }

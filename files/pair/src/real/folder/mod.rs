@@ -8,6 +8,7 @@
 
 mod changes;
 mod scanner;
+mod skipped;
 mod spelling;
 mod successors;
 mod usage;
@@ -22,14 +23,14 @@ use gossamer_client::FileSink;
 use gossamer_client::sqlite::HEADER_BYTES;
 use gossamer_proto::name;
 use gossamer_sync::Exclude;
-use gossamer_sync::rule::{Bounds, Links};
+use gossamer_sync::rule::{Bounds, Links, Mode};
 use gossamer_world::user_file::{self, Kind, Stat, System, Time};
 use gossamer_world::{Blocking, World};
 
 use self::changes::Changes;
 use self::scanner::Scanner;
 use self::successors::Successors;
-use crate::{Attributes, Folder, FolderError, Found, Hash, Marker, Name, Skip, Stamp, Touched};
+use crate::{Attributes, Folder, FolderError, Found, Hash, Marker, Name, Skip, Skipped, Stamp, Touched};
 
 /// Up to this many names are flushed one by one. The whole file system may have much more to write, for other programs.
 const MAX_SINGLE_FLUSHES: usize = 16;
@@ -111,6 +112,13 @@ impl Folder for DiskFolder {
         self.blocking.run(move || scanner.list(&folder)).await
     }
 
+    async fn examine(&self, names: &[Name]) -> Vec<Skipped> {
+        let is_refused = |name: &Name| matches!(self.admit(name), Err(Skip::Refused(_)));
+        let names: Vec<(Name, bool)> = names.iter().map(|name| (name.clone(), is_refused(name))).collect();
+        let root = self.root.clone();
+        self.blocking.run(move || skipped::examine(&root, &names)).await
+    }
+
     async fn hash(&self, name: &Name) -> Result<Hash, FolderError> {
         let path = self.reach_file(name)?;
         let hash = move || io::Result::Ok(blake3::Hasher::new().update_reader(File::open(path)?)?.finalize());
@@ -147,7 +155,15 @@ impl Folder for DiskFolder {
 
     async fn copy(&self, from: &Name, to: &Name) -> Result<(), FolderError> {
         let (from, to) = (self.reach_file(from)?, self.scanner.reach(to)?);
-        self.blocking.run(move || io::copy(&mut File::open(from)?, &mut File::create_new(to)?)).await?;
+        let copy = move || {
+            let mut source = File::open(from)?;
+            let mode = Mode::of(&source.metadata()?).bits() & 0o666 | 0o600;
+            io::copy(
+                &mut source,
+                &mut user_file::options_with_mode(mode).write(true).create_new(true).open(to)?,
+            )
+        };
+        self.blocking.run(copy).await?;
         Ok(())
     }
 
@@ -159,8 +175,7 @@ impl Folder for DiskFolder {
         let path = self.scanner.reach(name)?;
         fs::create_dir(&path)?;
         self.scanner.spellings.note_added(&path);
-        self.successors.note_made(&path);
-        Ok(())
+        Ok(self.successors.note_made(&path)?)
     }
 
     async fn remove(&self, name: &Name) -> Result<(), FolderError> {

@@ -1,4 +1,5 @@
 //! A folder that another laptop has renamed is made anew here, its files are moved, and it is removed. This gives the new one its mode.
+//! So it does for a private folder that was removed and is made again, as for a file that returns from the trash.
 //!
 //! # What it does not guarantee
 //! - A rename that takes several runs keeps only the mode that the store has.
@@ -21,15 +22,20 @@ struct Known {
     made: HashSet<PathBuf>,
     /// The new folder into which files of a former one have moved.
     by_former: HashMap<PathBuf, PathBuf>,
+    /// The modes of the private folders that were removed.
+    removed: HashMap<PathBuf, Mode>,
 }
 
 impl Successors {
-    pub(super) fn note_made(&self, folder: &Path) {
+    /// Blocks.
+    pub(super) fn note_made(&self, folder: &Path) -> io::Result<()> {
         let mut known = self.0.lock();
+        let former_mode = known.removed.remove(folder);
         if known.made.len().max(known.by_former.len()) >= MAX_FOLDERS {
             *known = Known::default();
         }
         known.made.insert(folder.to_owned());
+        former_mode.map_or(Ok(()), |mode| mode.restrict(folder))
     }
 
     pub(super) fn note_moved(&self, from: &Path, to: &Path) {
@@ -46,7 +52,11 @@ impl Successors {
     pub(super) fn remove(&self, folder: &Path) -> io::Result<()> {
         let mode = Mode::of(&folder.symlink_metadata()?);
         std::fs::remove_dir(folder)?;
-        let successor = self.0.lock().by_former.remove(folder);
+        let mut known = self.0.lock();
+        if mode.is_private() && known.removed.len() < MAX_FOLDERS {
+            known.removed.insert(folder.to_owned(), mode);
+        }
+        let successor = known.by_former.remove(folder);
         match successor.filter(|successor| mode.is_private() && successor.is_dir()) {
             Some(successor) => mode.restrict(&successor),
             None => Ok(()),
