@@ -63,11 +63,13 @@ pub(crate) enum Command {
     /// Synchronize a local folder with the store, in both directions
     #[command(after_help = "Examples:\n  gossamer pair ~/Documents family/docs/ --service\n  \
         gossamer pair ~/Documents --status\n  \
+        gossamer pair ~/Documents --restore taxes/2026.ods\n  \
         gossamer pair ./code work/code/ --exclude target/     (once)\n  \
         gossamer pair ./code --watch\n\n\
         A file is replaced or deleted only if the other side has already seen that version, which is then kept in \
         .gossamer-pair/trash/ or in the undo history. If both sides changed a file, both versions are kept and the exit code is 4.\n\
-        If most files disappear on one side, they are kept on the other until you pass --yes or --refetch.")]
+        If most files disappear on one side, they are kept on the other until you pass --yes or --refetch.\n\
+        Patterns in FOLDER/.gossamerignore, one per line, apply to all laptops.")]
     Pair(super::Pair),
     /// Write files to standard output
     #[command(after_help = "Example:\n  gossamer cat notes.txt | less")]

@@ -2,15 +2,20 @@
 
 use std::path::PathBuf;
 
-use clap::Args;
+use clap::{ArgGroup, Args};
 
 #[derive(Args, Debug)]
+#[command(group(
+    ArgGroup::new("chore")
+        .args(["pause", "resume", "trash", "restore"])
+        .conflicts_with_all(["mode", "yes", "refetch", "exclude", "drop_exclude"])
+))]
 pub(crate) struct Pair {
     /// The local folder
     #[arg(value_name = "FOLDER")]
     pub(crate) here: PathBuf,
     /// The folder in the store; required only the first time
-    #[arg(value_name = "NAME", conflicts_with_all = ["status", "end", "remove"])]
+    #[arg(value_name = "NAME", conflicts_with_all = ["status", "end", "remove", "chore"])]
     pub(crate) there: Option<String>,
     /// Keep synchronizing changes until Ctrl-C
     #[arg(short, long, group = "mode")]
@@ -33,6 +38,21 @@ pub(crate) struct Pair {
     /// End the pairing; both sides keep their files
     #[arg(long, group = "mode")]
     pub(crate) end: bool,
+    /// Stop synchronizing until --resume, also in a running watch or service
+    #[arg(long)]
+    pub(crate) pause: bool,
+    /// Continue after --pause
+    #[arg(long)]
+    pub(crate) resume: bool,
+    /// List the replaced and deleted files in the trash
+    #[arg(long)]
+    pub(crate) trash: bool,
+    /// Bring a file or the missing files of a folder back from the trash; overwrites nothing
+    #[arg(long, value_name = "PATH")]
+    pub(crate) restore: Option<String>,
+    /// With --restore: the version that --trash lists with this ID, instead of the latest
+    #[arg(long, value_name = "ID", requires = "restore", conflicts_with_all = ["mode", "pause", "resume", "trash"])]
+    pub(crate) id: Option<String>,
     /// Apply the pending deletions
     #[arg(short, long, conflicts_with_all = ["refetch", "service", "status", "end"])]
     pub(crate) yes: bool,

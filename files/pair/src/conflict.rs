@@ -55,15 +55,19 @@ impl CopyNames {
     }
 
     pub(crate) fn name_copy(&self, file: &Name, hash: Hash, number: u32) -> Name {
-        let leaf = file.leaf();
-        let dot = leaf.rfind('.').filter(|dot| *dot > 0 && leaf.len() - dot <= MAX_EXTENSION_BYTES);
-        let (stem, extension) = leaf.split_at(dot.unwrap_or(leaf.len()));
         let [first, second, ..] = *hash.as_bytes();
         let number = if number == 1 { String::new() } else { format!("-{number}") };
-        let tail = format!("{MARK}{}, {first:02x}{second:02x}{number}){extension}", self.device_and_day);
-        let stem = &stem[..stem.floor_char_boundary(MAX_LEAF_BYTES - tail.len())];
-        Name::of_valid(&format!("{}{stem}{tail}", file.parent()))
+        mark_name(file, &format!("{MARK}{}, {first:02x}{second:02x}{number})", self.device_and_day))
     }
+}
+
+/// Puts a mark before the extension of a file.
+pub(crate) fn mark_name(file: &Name, mark: &str) -> Name {
+    let leaf = file.leaf();
+    let dot = leaf.rfind('.').filter(|dot| *dot > 0 && leaf.len() - dot <= MAX_EXTENSION_BYTES);
+    let (stem, extension) = leaf.split_at(dot.unwrap_or(leaf.len()));
+    let stem = &stem[..stem.floor_char_boundary(MAX_LEAF_BYTES - mark.len() - extension.len())];
+    Name::of_valid(&format!("{}{stem}{mark}{extension}", file.parent()))
 }
 
 #[cfg(test)]

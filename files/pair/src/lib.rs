@@ -8,7 +8,9 @@ mod base;
 mod batch;
 mod conflict;
 mod engine;
+mod ignore;
 pub mod known_bug;
+mod link;
 mod name;
 mod plan;
 pub mod real;
@@ -16,17 +18,19 @@ mod report;
 mod sets;
 mod sides;
 pub mod state;
+pub mod trash;
 
 pub use gossamer_client::{Attributes, Condition, Modified};
 pub use gossamer_proto::hash::Hash;
 
 pub use self::base::{Base, BaseError};
 pub use self::engine::{Engine, Mode, Order};
+pub use self::ignore::{IGNORE_FILE, MAX_IGNORE_FILE_BYTES};
 pub use self::name::{Name, NotAName, STATE_FOLDER};
 pub use self::report::{
     Action, Event, Hold, Join, Preview, Report, Side, Stop, Trouble, Unsynced, Verb, Wait,
 };
 pub use self::sides::{
-    Change, Clock, Download, Feed, Folder, FolderError, Found, Identity, LocalFile, Marker, Record, Skip,
-    Skipped, Stamp, Store, StoreError, Touched, Upload,
+    Change, Clock, Download, Feed, Folder, FolderError, Found, Identity, LocalFile, Marker, Record, Room,
+    Skip, Skipped, Stamp, Store, StoreError, Touched, Upload,
 };

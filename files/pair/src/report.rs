@@ -1,5 +1,6 @@
 //! What the engine tells its caller. It prints nothing itself.
 
+use crate::link::SkippedLink;
 use crate::{BaseError, Name, StoreError};
 
 /// Something that was done, or that a dry run would do.
@@ -82,6 +83,9 @@ pub enum Trouble {
     /// Syncing it could spread an accident.
     #[error("{0}")]
     Held(Hold),
+    /// The ignore file is invalid, for this reason. A [`Report`] lists that file, and not the names that wait for it.
+    #[error("{0}. Nothing is uploaded until this file is corrected")]
+    IgnoreFile(String),
     /// It has changed during each of several attempts.
     #[error("it keeps changing; close the program that writes it, or --exclude it")]
     Restless,
@@ -121,6 +125,19 @@ pub enum Hold {
          it to .gossamer-pair/rejected/ and restores what the store has"
     )]
     OldFile,
+}
+
+impl Trouble {
+    /// Whether a step has failed, or cannot be taken. Any other trouble is a wait.
+    pub fn is_failure(&self) -> bool {
+        use Trouble::{Denied, Failed, IgnoreFile, Twin, Unsupported};
+        matches!(self, Unsupported(_) | Twin | Denied(_) | IgnoreFile(_) | Failed(_))
+    }
+
+    /// Whether it is a symbolic link that is not synced. A run succeeds all the same.
+    pub fn is_skipped_link(&self) -> bool {
+        matches!(self, Trouble::Unsupported(why) if SkippedLink::is_reason(why))
+    }
 }
 
 /// What a SQLite database waits for.
@@ -177,6 +194,8 @@ pub enum Event<'a> {
     },
     /// Nothing is running, and no deletion waits for its quiet seconds. Follows all work, and each listing of the store.
     Settled(&'a Report),
+    /// These names are not synced, while a watch has other work. It comes every few seconds, and lacks those that are being tried again.
+    Troubled(&'a [Unsynced]),
     /// The base no longer describes a side. What differs is kept on both, and nothing is deleted.
     Joined(Join),
 }

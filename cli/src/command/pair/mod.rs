@@ -3,16 +3,19 @@
 //! - `setup`: the pairing that the arguments ask for
 //! - `session`: connects, and runs the engine; `watch`: does that again and again
 //! - `reporter`: prints what happens, with a `meter`, a `summary` and notes on the `desktop`; `status`: what is left to do
+//! - `pause`, `trash`: the options of these names
 //! - `service`: a watch in the background
 
 mod desktop;
 mod meter;
+mod pause;
 mod reporter;
 pub(super) mod service;
 mod session;
 mod setup;
 mod status;
 mod summary;
+mod trash;
 mod watch;
 
 use gossamer_pair::state::StateFolder;
@@ -40,7 +43,15 @@ pub(super) async fn run(common: &Common, args: Pair) -> Result<(), Failure> {
     };
     let order = request.to_order().filter(|order| *order != Order::Refresh);
     if args.status {
-        return status::show(common, &state);
+        return Box::pin(status::show(common, &state)).await;
+    } else if args.pause {
+        return Box::pin(pause::pause(common, &state)).await;
+    } else if args.resume {
+        return pause::resume(common, &state);
+    } else if args.trash {
+        return Box::pin(trash::list(common, &state)).await;
+    } else if let Some(path) = &args.restore {
+        return Box::pin(trash::restore(common, &state, path, args.id.as_deref())).await;
     } else if args.end {
         return Box::pin(end_pairing(common, &state)).await;
     } else if args.remove {
@@ -69,9 +80,10 @@ pub(super) async fn run(common: &Common, args: Pair) -> Result<(), Failure> {
 }
 
 async fn sync_once(common: &Common, state: &StateFolder, request: Request) -> Result<(), Failure> {
+    pause::refuse_if_paused(state)?;
     let _lock = match relay::lock_or_relay(state, request, common.timeout).await? {
         Relayed::Locked(lock) => lock,
-        Relayed::Done => return status::show(common, state),
+        Relayed::Done => return Box::pin(status::show(common, state)).await,
     };
     let (orders, mut received) = mpsc::channel(1);
     if let Some(order) = request.to_order().filter(|order| *order != Order::Refresh) {
@@ -82,7 +94,10 @@ async fn sync_once(common: &Common, state: &StateFolder, request: Request) -> Re
     let ran = async {
         Session::connect(common, state, &pairing).await?.run(Mode::Once, &mut received, &reporter).await
     };
-    Box::pin(ran).await.inspect_err(|failure| reporter.note_problem(failure))?;
+    tokio::select! {
+        ran = Box::pin(ran) => ran.inspect_err(|failure| reporter.note_problem(failure))?,
+        paused = pause::fail_when_paused(state) => paused?,
+    }
     reporter.judge()
 }
 
@@ -109,6 +124,9 @@ async fn install_service(common: &Common, state: &StateFolder, service: &Service
             state.root().display()
         );
         tell!("gossamer: `{} --status` shows its progress", state.command());
+    }
+    if state.is_paused() {
+        tell!("gossamer: {}", pause::explain_pause(state));
     }
     Ok(())
 }

@@ -10,8 +10,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use gossamer_client::Progress;
+use gossamer_pair::state::notices::Due;
 use gossamer_pair::state::relay::Request;
-use gossamer_pair::state::status::{Problem, Remains, Status, now_ms};
+use gossamer_pair::state::status::{Problem, Remains, Status, Unsynced, now_ms};
 use gossamer_pair::state::{Pairing, STATUS_FILE, StateFolder};
 use gossamer_pair::{Action, Event, Join, Order, Preview, Side, Verb};
 use gossamer_world::small_file::Durability;
@@ -116,6 +117,8 @@ impl<'a> Reporter<'a> {
                 }
             }
             Event::Settled(report) => self.settle(Remains::of(report)),
+            Event::Troubled([]) => {}
+            Event::Troubled(unsynced) => self.note_troubles(unsynced.iter().map(Unsynced::of).collect()),
             Event::Joined(join) => {
                 let why = match join {
                     Join::CopiedState => "this folder is a copy of a paired one",
@@ -130,12 +133,44 @@ impl<'a> Reporter<'a> {
     pub(super) fn note_problem(&self, failure: &Failure) {
         self.meter.clear();
         let problem = Problem { code: failure.code, message: failure.message.clone() };
+        self.status.borrow_mut().notices.doubt_all();
         self.save(|status| (status.problem, status.is_asked) = (Some(problem), false));
+    }
+
+    /// Notes that the run has been ended for a pause.
+    pub(super) fn note_pause(&self) {
+        self.meter.clear();
+        self.status.borrow_mut().notices.doubt_all();
+        self.save(|status| status.is_asked = false);
+    }
+
+    /// Adds to the status what a watch has found while it still has work.
+    fn note_troubles(&self, mut unsynced: Vec<Unsynced>) {
+        self.save(|status| {
+            status.notices.add(&unsynced, now_ms());
+            let known: HashSet<_> = status.remains.unsynced.iter().map(|left| &left.name).collect();
+            unsynced.retain(|left| !known.contains(&left.name));
+            status.remains.unsynced.append(&mut unsynced);
+        });
+    }
+
+    /// Tells the desktop of the names that have not been synced for too long.
+    pub(super) fn notify_unsynced(&self) {
+        let Some(Due { name, why, others }) = self.status.borrow_mut().notices.take_due(now_ms()) else {
+            return;
+        };
+        self.save(|_| {});
+        let more = match others {
+            0 => String::new(),
+            _ => format!(". `{} --status` lists {} more", self.state.command(), size::count(others as u64)),
+        };
+        let summary = format!("Not everything in {} is synced", self.state.root().display());
+        desktop::notify(&summary, &format!("{name}: {why}{more}"));
     }
 
     pub(super) fn note_request(&self, request: Request, orders: &mpsc::Sender<Order>) {
         self.orders.replace(Some(orders.clone()));
-        self.save(|status| status.is_asked = request != Request::Stop);
+        self.save(|status| status.is_asked = request.to_order().is_some());
     }
 
     pub(super) fn warn_unwatched(&self, error: &io::Error) {
@@ -168,6 +203,7 @@ impl<'a> Reporter<'a> {
 
     fn note_action(&self, action: &Action) {
         self.summary.borrow_mut().count(action);
+        self.status.borrow_mut().notices.remove(action.name.as_str());
         if let Verb::Conflict { copy } = &action.verb {
             self.has_made_conflicts.set(true);
             self.meter.suspend(|| {
@@ -201,7 +237,10 @@ impl<'a> Reporter<'a> {
         self.meter.clear();
         self.has_settled.set(true);
         let (summary, told) = (self.summary.take(), self.told.replace(Some(remains.without_reasons())));
-        let now = Status { synced_ms: Some(now_ms()), remains: remains.clone(), ..Status::default() };
+        let mut notices = std::mem::take(&mut self.status.borrow_mut().notices);
+        notices.replace(&remains.unsynced, now_ms());
+        let now =
+            Status { synced_ms: Some(now_ms()), remains: remains.clone(), notices, ..Status::default() };
         let before = self.status.replace(now).remains;
         let is_waiting = |orders: &mpsc::Sender<Order>| orders.capacity() < orders.max_capacity();
         self.save(|status| status.is_asked = self.orders.borrow().as_ref().is_some_and(is_waiting));

@@ -5,8 +5,12 @@ use std::sync::Arc;
 
 use gossamer_client::{Client, Progress, Silent};
 use gossamer_pair::real::{ClusterStore, DiskFolder, SystemClock};
+use gossamer_pair::state::git_clean::protect_state;
 use gossamer_pair::state::{Pairing, StateFolder};
-use gossamer_pair::{Base, BaseError, Engine, Mode, Order, Preview, Stop, Store, StoreError};
+use gossamer_pair::{
+    Base, BaseError, Engine, Event, IGNORE_FILE, MAX_IGNORE_FILE_BYTES, Mode, Order, Preview, Stop, Store,
+    StoreError,
+};
 use gossamer_proto::history::bucket_of;
 use gossamer_sync::{Exclude, ExcludeError};
 use gossamer_world::World;
@@ -95,11 +99,19 @@ impl<'a> Session<'a> {
             Err(error) => return Ok(Err(error.into())),
         };
         if mode == Mode::Watch
-            && let Err(error) = engine.folder.listen().await
+            && let Err(error) = engine.folder.listen(&self.pairing.exclude).await
         {
             reporter.warn_unwatched(&error);
         }
-        Ok(Box::pin(engine.run(mode, orders, &|event| reporter.take(event))).await.map(drop))
+        protect_state(self.state);
+        let on_event = |event: Event<'_>| {
+            // A repository may have come or gone.
+            if matches!(event, Event::Settled(_)) {
+                protect_state(self.state);
+            }
+            reporter.take(event);
+        };
+        Ok(Box::pin(engine.run(mode, orders, &on_event)).await.map(drop))
     }
 
     pub(super) async fn preview(&self, order: Option<Order>) -> Result<Preview, Failure> {
@@ -109,6 +121,13 @@ impl<'a> Session<'a> {
         };
         let mut engine =
             self.assemble(base.map_err(|error| Failure::new(FAILED, error))?, Arc::new(Silent))?;
+        let ignore_file = format!("{}{IGNORE_FILE}", self.pairing.there);
+        if !self.state.has_base()
+            && let Ok((_, content)) =
+                Box::pin(self.client.get_bytes(&ignore_file, MAX_IGNORE_FILE_BYTES as u64)).await
+        {
+            engine.folder.assume_ignore_file(content.to_vec());
+        }
         Box::pin(engine.preview(order)).await.map_err(|stop| convert_stop(self.state, stop))
     }
 

@@ -7,6 +7,7 @@ use gossamer_pair::state::status::{Remains, Status};
 use gossamer_pair::state::{Pairing, StateFolder};
 use serde::Serialize;
 
+use super::trash::TrashUsage;
 use crate::args::Common;
 use crate::failure::{FAILED, Failure, USAGE};
 use crate::show::{self, size};
@@ -18,6 +19,8 @@ struct StatusLine<'a> {
     name: &'a str,
     exclude: &'a [String],
     running: bool,
+    paused: bool,
+    trash: Option<TrashUsage>,
     synced_ms: Option<u64>,
     problem: Option<&'a str>,
     files_left: u64,
@@ -44,30 +47,34 @@ pub(super) fn judge(remains: &Remains, has_conflicts: bool) -> Result<(), Failur
     let code = match () {
         () if has_conflicts => Kind::Condition.exit_code(),
         () if !remains.held_here.is_empty() || !remains.held_there.is_empty() => USAGE,
-        () if remains.unsynced.iter().any(|left| !left.passing) => FAILED,
+        () if remains.unsynced.iter().any(|left| !left.passing && !left.skipped) => FAILED,
         () => return Ok(()),
     };
     Err(Failure::new(code, ""))
 }
 
 /// `--status`
-pub(super) fn show(common: &Common, state: &StateFolder) -> Result<(), Failure> {
+pub(super) async fn show(common: &Common, state: &StateFolder) -> Result<(), Failure> {
     let (pairing, mut status) = (state.require_pairing()?, Status::read(state));
     let is_running = state.try_lock()?.is_none();
     status.remains.conflicts.retain(|name| state.root().join(Path::new(name)).exists());
+    let trash = TrashUsage::measure(state).await;
     if common.json {
         show::json(&StatusLine {
             path: &state.root().to_string_lossy(),
             name: &pairing.there,
             exclude: &pairing.exclude,
             running: is_running,
+            paused: state.is_paused(),
+            trash,
             synced_ms: status.synced_ms,
             problem: status.problem.as_ref().map(|problem| problem.message.as_str()),
             files_left: status.files_left,
             remains: &status.remains,
         })?;
     } else {
-        describe(state, &pairing, &status, is_running).iter().try_for_each(|line| show::line(line))?;
+        let lines = describe(state, &pairing, &status, is_running).into_iter();
+        lines.chain(trash.map(|trash| trash.describe())).try_for_each(|line| show::line(&line))?;
     }
     match &status.problem {
         Some(problem) => Err(Failure::new(problem.code, "")),
@@ -83,6 +90,7 @@ fn describe(state: &StateFolder, pairing: &Pairing, status: &Status, is_running:
         None => "not synced yet".to_owned(),
     });
     lines.push(match (is_running, files_left) {
+        _ if state.is_paused() => format!("paused; `{} --resume` continues", state.command()),
         (true, 0) => "running".to_owned(),
         (true, left) => format!("running, {} to go", size::files(*left)),
         (false, _) => "not running".to_owned(),

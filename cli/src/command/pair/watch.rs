@@ -1,4 +1,4 @@
-//! Keeps a pair running through whatever ends a session: no cluster, an unmounted disk, changed exclusions.
+//! Keeps a pair running through whatever ends a session: no cluster, an unmounted disk, changed exclusions, a pause.
 //!
 //! # Invariants
 //! - An order is meant for the deletions that the user has seen, so it does not outlast a session that fails.
@@ -14,10 +14,11 @@ use tokio::sync::{Notify, mpsc};
 use tokio::time::{Instant, sleep};
 
 use super::desktop;
+use super::pause::explain_pause;
 use super::reporter::{Audience, Reporter};
 use super::session::Session;
 use crate::args::Common;
-use crate::failure::{Failure, REFUSED};
+use crate::failure::{Failure, REFUSED, UNAVAILABLE};
 use crate::show::tell;
 
 /// How often the state folder is looked at, for requests and for changes of the pairing.
@@ -29,6 +30,10 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(20);
 const STALE_TIME: Duration = Duration::from_secs(24 * 3600);
 /// But only after failures for this long: a laptop that wakes up has to find its network first.
 const STALE_GRACE: Duration = Duration::from_secs(600);
+/// The desktop is told of a failure that has lasted this long. Not so if the cluster is out of reach, which is usual for a laptop.
+const FAILURE_GRACE: Duration = Duration::from_secs(10);
+/// How often it is checked whether the desktop has to be told of single names.
+const NOTICE_INTERVAL: Duration = Duration::from_secs(3);
 const MAX_WAITING_ORDERS: usize = 4;
 
 pub(super) struct Watch<'a> {
@@ -46,14 +51,17 @@ struct Outage {
     delay: Duration,
     /// The last one that was printed.
     message: String,
-    is_refusal_shown: bool,
+    /// Since when the failures have had another cause than a cluster out of reach.
+    failing_since: Option<Instant>,
+    /// The exit codes of the failures that the desktop has been told of.
+    shown_codes: Vec<u8>,
     stale_shown: Option<Instant>,
 }
 
 /// Why a watch lets go of its lock.
 enum Break {
     Stopped,
-    /// The pairing was changed, or is gone.
+    /// The pairing was changed or is gone, or a pause has begun or ended.
     Changed,
 }
 
@@ -90,6 +98,11 @@ impl<'a> Watch<'a> {
         let _lock = state.lock().await?.ok_or_else(|| state.refuse_busy())?;
         reporter.take_if(|reporter| !reporter.is_of(&pairing));
         let reporter = &*reporter.get_or_insert_with(|| Reporter::new(common, state, &pairing, audience));
+        if state.is_paused() {
+            *outage = None;
+            reporter.note_pause();
+            return Ok(wait_out_pause(state, &pairing).await);
+        }
         let (orders, mut received) = mpsc::channel(MAX_WAITING_ORDERS);
         if let Some(order) = order {
             let _ = orders.try_send(order);
@@ -113,9 +126,38 @@ impl<'a> Watch<'a> {
                 let _ = tokio::time::timeout(delay, asked.notified()).await;
             }
         };
-        tokio::select! {
+        let notices = async {
+            loop {
+                sleep(NOTICE_INTERVAL).await;
+                reporter.notify_unsynced();
+            }
+        };
+        let ended = tokio::select! {
             ended = sessions => ended,
+            ended = notices => ended,
             ended = follow_state(state, &pairing, reporter, &orders, &asked) => Ok(ended),
+        };
+        if reporter.take_settled() {
+            *outage = None;
+        }
+        ended
+    }
+}
+
+/// Holds the lock meanwhile, so that a command can still end the watch. Consent to deletions is not kept for later.
+async fn wait_out_pause(state: &StateFolder, pairing: &Pairing) -> Break {
+    tell!("gossamer: {}", explain_pause(state));
+    let mut reminder = Some(Instant::now() + STALE_TIME);
+    loop {
+        sleep(STATE_INTERVAL).await;
+        if !state.is_paused() || state.read_pairing().ok().flatten().as_ref() != Some(pairing) {
+            return Break::Changed;
+        }
+        if Request::take(state, drop) == Some(Request::Stop) {
+            return Break::Stopped;
+        }
+        if reminder.take_if(|due| *due <= Instant::now()).is_some() {
+            desktop::notify("A folder has not been synced for a day", &explain_pause(state));
         }
     }
 }
@@ -129,13 +171,15 @@ async fn follow_state(
 ) -> Break {
     loop {
         sleep(STATE_INTERVAL).await;
-        if state.read_pairing().ok().flatten().as_ref() != Some(pairing) {
+        if state.is_paused() || state.read_pairing().ok().flatten().as_ref() != Some(pairing) {
             return Break::Changed;
         }
         let Some(request) = Request::take(state, |request| reporter.note_request(request, orders)) else {
             continue;
         };
-        let Some(order) = request.to_order() else { return Break::Stopped };
+        let Some(order) = request.to_order() else {
+            return if request == Request::Stop { Break::Stopped } else { Break::Changed };
+        };
         // Consent covers what was deleted before it, also if that has not been reported yet. If the channel is full, the sender sees that
         // its deletions are still held.
         let _ = orders.try_send(Order::Refresh);
@@ -160,7 +204,8 @@ fn note_failure(
         began: Instant::now(),
         delay: MIN_RETRY_DELAY / 2,
         message: String::new(),
-        is_refusal_shown: false,
+        failing_since: None,
+        shown_codes: Vec::new(),
         stale_shown: None,
     });
     // Messages differ in how long something has taken.
@@ -170,7 +215,11 @@ fn note_failure(
         tell!("gossamer: trying again until it works");
     }
     let root = state.root().display();
-    if failure.code == REFUSED && !std::mem::replace(&mut outage.is_refusal_shown, true) {
+    outage.failing_since =
+        (failure.code != UNAVAILABLE).then(|| outage.failing_since.unwrap_or_else(Instant::now));
+    let is_lasting = outage.failing_since.is_some_and(|since| since.elapsed() >= FAILURE_GRACE);
+    if (failure.code == REFUSED || is_lasting) && !outage.shown_codes.contains(&failure.code) {
+        outage.shown_codes.push(failure.code);
         desktop::notify(&format!("{root} is not synced"), &failure.message);
     }
     if outage.began.elapsed() >= STALE_GRACE

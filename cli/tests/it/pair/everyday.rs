@@ -211,7 +211,7 @@ fn real_programs() {
     ben.await_end("pair");
 }
 
-/// Half a file reaches no laptop, neither by the feed nor by a listing. A link of a mount is listed.
+/// Half a file reaches no laptop, neither by the feed nor by a listing. A link of a mount arrives as one.
 #[test]
 fn beside_a_mount() {
     if lacks(&[Need::Fuse]) {
@@ -231,10 +231,17 @@ fn beside_a_mount() {
     });
     admin.put("h1", "family/docs/later", 1, 0);
     anna.await_content("later", Some(""));
-    ben.pair("").fails(1, "link is not synced");
+    ben.sync();
+    assert_eq!(fs::read_link(ben.path("link")).unwrap().to_str(), Some("film"));
     assert_eq!([anna.read("film").unwrap(), ben.read("film").unwrap()], ["former"; 2]);
     assert!(fs::read_to_string(ben.home().join("refusal")).unwrap().contains("in a mount of Gossamer"));
     ben.sh("echo >go").ok();
     anna.await_content("film", Some("half, whole"));
-    assert_eq!((anna.trash(), anna.read("link")), (vec!["former".to_owned()], None));
+    assert_eq!(anna.trash(), ["former"]);
+    anna.sh("ln -s ./film docs/back").ok();
+    anna.pair("").ok();
+    assert_eq!(
+        anna.sh("mkdir mnt; gossamer mount family/docs/ mnt -- readlink mnt/back").ok().text(),
+        "./film\n"
+    );
 }

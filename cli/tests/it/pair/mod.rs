@@ -2,9 +2,11 @@
 //!
 //! # Layout
 //! - `laptop`: what its user types and sees
+//! - `daily`: links, ignoring, the trash, pauses, notifications and `git clean`
 //! - `databases`: SQLite, and what undo leaves out
 //! - `everyday`: edits, conflicts and real programs; `faults`: what must delete nothing; `service`: the watch in the background
 
+mod daily;
 mod databases;
 mod everyday;
 mod faults;

@@ -127,6 +127,7 @@ step_pair() {
     is_unstored paired/x/
     gossamer pair two paired/x/
     check_copy two
+    [ "$(find two -type l -printf %P:%l)" = near:closed/note ]
 
     # Neither a local copy, nor a copy within the store, nor a renamed folder is more open.
     mkdir one/open

@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use tokio::sync::Semaphore;
 
+use super::eviction::TrashSize;
 use crate::conflict::CopyNames;
 use crate::known_bug::{self, KnownBug};
 use crate::{
@@ -39,6 +40,8 @@ pub(crate) enum Halt {
     Stop(Stop),
     /// The store has gone back in time, so the plan is void.
     Restored,
+    /// Other names take part from now on, so the plan is void.
+    IgnoreFileChanged,
 }
 
 impl From<Stop> for Halt {
@@ -60,6 +63,7 @@ pub(crate) struct Guard<'a, S> {
     /// The store for which the plan was made, with the highest index that was known then.
     pub(crate) store: Identity,
     serial: Rc<Cell<u64>>,
+    pub(super) trash_size: Rc<TrashSize>,
     /// Each copy has its own, so that small files never wait for the large ones of another batch.
     reads: Semaphore,
 }
@@ -69,6 +73,7 @@ impl<S> Clone for Guard<'_, S> {
         Guard {
             store: self.store.clone(),
             serial: self.serial.clone(),
+            trash_size: self.trash_size.clone(),
             reads: Semaphore::new(MAX_READS),
             ..*self
         }
@@ -80,7 +85,14 @@ impl<'a, S: Sides> Guard<'a, S> {
         // Calls of a dropped run may still be writing its downloads, so the numbers do not begin at the same value.
         let now = sides.engine().clock.now();
         let serial = (now.seconds as u64).wrapping_mul(1_000_000_000).wrapping_add(now.nanos.into());
-        Guard { sides, marker, store, serial: Rc::new(Cell::new(serial)), reads: Semaphore::new(MAX_READS) }
+        Guard {
+            sides,
+            marker,
+            store,
+            serial: Rc::new(Cell::new(serial)),
+            trash_size: Rc::default(),
+            reads: Semaphore::new(MAX_READS),
+        }
     }
 
     pub(crate) fn folder(&self) -> &'a S::Folder {

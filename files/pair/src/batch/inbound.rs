@@ -8,12 +8,13 @@ use std::cell::RefCell;
 
 use futures_util::stream::{self, StreamExt};
 
+use super::eviction::Eviction;
 use super::log::{CHANGED, Failure, Log};
 use super::place::{Arrival, Placement};
-use super::trash::name_download;
+use super::trash::{Trash, name_download};
 use super::{Guard, Halt, Sides};
 use crate::known_bug::{self, KnownBug};
-use crate::plan::{Content, Fact, Source, Step, Synced, Task};
+use crate::plan::{Content, Fact, Source, Step, StepError, Synced, Task};
 use crate::{Download, Folder, Found, LocalFile, Name, Record, Store, StoreError, Trouble};
 
 /// The limits of one call of [`Store::fetch`].
@@ -130,6 +131,13 @@ impl<S: Sides> Inbound<'_, S> {
 
     async fn download_group<'t>(&self, group: Vec<(&'t Task, Record)>) -> Vec<(&'t Task, Arrival)> {
         if self.log.is_halted() {
+            return Vec::new();
+        }
+        let bytes = group.iter().map(|(_, record)| record.size).fold(0, u64::saturating_add);
+        let eviction = Eviction(Trash { guard: self.guard, log: self.log });
+        if let Err(trouble) = Box::pin(eviction.make_room(bytes)).await {
+            let fail = |name: &Name| Fact::Failed(name.clone(), StepError::Trouble(trouble.clone()));
+            self.log.note(group.iter().map(|(task, _)| fail(&task.name)));
             return Vec::new();
         }
         let folder = self.guard.folder();

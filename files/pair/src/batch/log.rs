@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 
 use super::{Halt, Outcome};
+use crate::link::SkippedLink;
 use crate::plan::{Fact, StepError};
 use crate::{FolderError, Name, StoreError, Trouble};
 
@@ -32,6 +33,7 @@ impl From<FolderError> for Failure {
     fn from(error: FolderError) -> Failure {
         match error {
             FolderError::Missing | FolderError::Occupied => CHANGED,
+            FolderError::Failed(why) if SkippedLink::is_reason(&why) => Trouble::Unsupported(why).into(),
             FolderError::Failed(why) => Trouble::Failed(why).into(),
         }
     }

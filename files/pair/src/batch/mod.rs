@@ -5,6 +5,7 @@
 //! - Each step checks what the plan expects: by a condition in the store, and by a look on the disk.
 //! - The epoch is checked before the store is changed, and between reading the store and changing the disk.
 
+mod eviction;
 mod guard;
 mod inbound;
 mod log;
@@ -16,6 +17,7 @@ mod trash;
 use futures_util::future::join;
 use futures_util::stream::{self, StreamExt};
 
+use self::eviction::Eviction;
 pub(crate) use self::guard::{Guard, Halt, Sides};
 use self::inbound::Inbound;
 use self::log::Log;
@@ -26,7 +28,7 @@ pub(crate) use self::trash::{Review, prepare_state_folder};
 use crate::known_bug::{self, KnownBug};
 use crate::plan::{Fact, Lane, Task};
 use crate::sets::Databases;
-use crate::{Folder, Side, Stop};
+use crate::{Folder, IGNORE_FILE, Side, Stop};
 
 /// How many tasks are checked against their sets at a time.
 const MAX_CHECKS: usize = 16;
@@ -53,6 +55,7 @@ pub(crate) async fn run_batch<S: Sides>(
     let (inbound, outbound) = tasks.into_iter().partition(|task| task.step.side() == Some(Side::Here));
     let (to_store, to_disk) = (Outbound { guard: &guard, log: &log }, Inbound { guard: &guard, log: &log });
     join(Box::pin(to_store.run_tasks(outbound, width)), Box::pin(to_disk.run_tasks(inbound, width))).await;
+    Box::pin(Eviction(Trash { guard: &guard, log: &log }).trim_if_grown()).await;
     let mut outcome = conclude(&guard, log).await;
     outcome.facts.extend(predict_tasks(&guard, &predicted));
     outcome
@@ -65,6 +68,11 @@ async fn admit_tasks<'t, S: Sides>(guard: &Guard<'_, S>, log: &Log, tasks: &'t [
         if log.is_halted() {
             return None;
         }
+        // Deleting an invalid ignore file is one way to correct it.
+        let is_remedy = task.name.as_str() == IGNORE_FILE && task.step.is_deletion();
+        if task.step.side() == Some(Side::There) && !is_remedy {
+            log.check(&task.name, guard.folder().check_ignore_file().map_err(Failure::from))?;
+        }
         log.check(&task.name, Box::pin(databases.check_task(task)).await).map(|()| task)
     };
     stream::iter(tasks).map(admit).buffered(MAX_CHECKS).filter_map(std::future::ready).collect().await
@@ -73,7 +81,11 @@ async fn admit_tasks<'t, S: Sides>(guard: &Guard<'_, S>, log: &Log, tasks: &'t [
 pub(crate) async fn review_trash<S: Sides>(guard: Guard<'_, S>, review: Review) -> Outcome {
     let log = Log::default();
     match guard.check_marker().await {
-        Ok(()) => Trash { guard: &guard, log: &log }.review(review).await,
+        Ok(()) => {
+            let trash = Trash { guard: &guard, log: &log };
+            trash.review(review).await;
+            Box::pin(Eviction(trash).trim()).await;
+        }
         Err(halt) => log.halt(halt),
     }
     conclude(&guard, log).await

@@ -188,6 +188,7 @@ impl<S: Sides> Placement<'_, S> {
         let trashed = match old.fate {
             Fate::Trash => {
                 self.expect_file(name, Some(old.stamp)).await?;
+                self.guard.trash_size.note_added(old.stamp.size);
                 Some(trash.take_file(name, old.hash).await?)
             }
             Fate::ConflictCopy => {

@@ -7,23 +7,18 @@
 
 use std::collections::BTreeMap;
 
-use gossamer_proto::input::date;
-
 use super::log::Log;
 use super::{Guard, Sides};
 use crate::conflict::format_day;
 use crate::known_bug::{self, KnownBug};
 use crate::plan::{Content, Fact};
+use crate::trash::{Label, read_day, trash_folder};
 use crate::{Folder, FolderError, Found, Hash, Name, STATE_FOLDER, Side, Stamp, Verb};
 
 /// Files stay for 30 whole days after the one on which they came.
 const KEPT_SECONDS: i64 = 31 * 24 * 60 * 60;
 /// How many places in the trash are tried for one file.
 const MAX_ATTEMPTS: u32 = 4;
-
-fn trash_folder() -> Name {
-    Name::of_valid(&format!("{STATE_FOLDER}/trash/"))
-}
 
 pub(super) fn name_download<S: Sides>(guard: &Guard<'_, S>) -> Name {
     Name::of_valid(&format!("{STATE_FOLDER}/downloads/{:x}", guard.take_serial()))
@@ -50,27 +45,6 @@ pub(crate) enum Review {
     Recent(BTreeMap<Name, Option<Stamp>>),
     /// All that are there. Old ones expire.
     Whole(BTreeMap<Name, Stamp>),
-}
-
-/// What the path of a file in the trash says.
-struct Label {
-    day_began_s: i64,
-    hash: Hash,
-    original: Name,
-}
-
-impl Label {
-    fn read(trashed: &Name) -> Option<Label> {
-        let mut parts = trashed.as_str().splitn(5, '/').skip(2);
-        let (day, hash, original) = (parts.next()?, parts.next()?, parts.next()?);
-        let hash = Hash::from_hex(hash.split('.').next()?)?;
-        Some(Label { day_began_s: read_day(day)?, hash, original: Name::parse(original).ok()? })
-    }
-}
-
-fn read_day(day: &str) -> Option<i64> {
-    let unix_ms = date::read_rfc3339(&format!("{day}T00:00:00Z"))?;
-    (unix_ms / 1000).try_into().ok()
 }
 
 pub(super) struct Trash<'a, S> {

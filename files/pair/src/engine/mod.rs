@@ -83,24 +83,21 @@ impl<F: Folder, S: Store<File = F::File>, C: Clock> Engine<F, S, C> {
         Ok(Preview { actions, report })
     }
 
-    /// Whatever a session has planned is void once the store has gone back in time, so it is dropped as a whole.
+    /// Whatever a session has planned is void once the store has gone back in time or the ignore file has changed, so it is dropped as a whole.
     async fn run_sessions(
         &self,
         purpose: Purpose,
         orders: &mut mpsc::Receiver<Order>,
         on_event: &dyn Fn(Event<'_>),
     ) -> Result<Report, Stop> {
-        for number in 0..MAX_SESSIONS {
-            let run = async {
-                Session::begin(self, purpose, (number > 0).then_some(Join::RestoredStore), on_event)
-                    .await?
-                    .run(orders)
-                    .await
-            };
+        let (mut restores, mut join) = (0, None);
+        while restores < MAX_SESSIONS {
+            let run = async { Session::begin(self, purpose, join, on_event).await?.run(orders).await };
             match Box::pin(run).await {
                 Ok(report) => return Ok(report),
                 Err(Halt::Stop(stop)) => return Err(stop),
-                Err(Halt::Restored) => {}
+                Err(Halt::Restored) => (restores, join) = (restores + 1, Some(Join::RestoredStore)),
+                Err(Halt::IgnoreFileChanged) => join = None,
             }
         }
         Err(StoreError::Unreachable("the cluster is restored again and again".to_owned()).into())

@@ -22,16 +22,18 @@ use super::listing::{Listing, follow_change, list_store};
 use super::walk::Walk;
 use crate::batch::{self, Guard, Halt, Review, Sides};
 use crate::known_bug::{self, KnownBug};
-use crate::plan::{Fact, Lane, Load, Planner, Step, Task, There};
+use crate::plan::{Fact, Here, Lane, Load, Planner, Step, Task, There, find_ignore_file};
 use crate::{
-    Clock, Event, Feed, Folder, Join, Mode, Name, Order, Report, Side, Stamp, Stop, Store, StoreError,
-    Touched,
+    Clock, Event, Feed, Folder, IGNORE_FILE, Join, Mode, Name, Order, Report, Side, Stamp, Stop, Store,
+    StoreError, Touched,
 };
 
 /// How often both sides are read anew, for new rights and for changes that the system does not report.
 const REFRESH_PERIOD: Duration = Duration::from_secs(600);
 /// When a file in the trash is looked at for the second time. A save that was under way has ended by then.
 const TRASH_DELAY: Duration = Duration::from_secs(10);
+/// How often a watch that has work reports its troubles.
+const TROUBLE_INTERVAL: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Purpose {
@@ -55,6 +57,10 @@ pub(super) struct Session<'a, S: Sides> {
     trashed: Option<(Duration, BTreeMap<Name, Option<Stamp>>)>,
     /// Something has happened since the pair was last reported as settled.
     has_news: bool,
+    /// When troubles are reported next, unless the pair settles.
+    troubles_at: Duration,
+    /// The ignore file as it was when its rules were read. `None` if they have to be read.
+    ignore_file: Option<Here>,
 }
 
 impl<'a, S: Sides> Session<'a, S> {
@@ -100,6 +106,8 @@ impl<'a, S: Sides> Session<'a, S> {
             is_restored,
             trashed: None,
             has_news: true,
+            troubles_at: Duration::ZERO,
+            ignore_file: None,
         })
     }
 
@@ -125,6 +133,7 @@ impl<'a, S: Sides> Session<'a, S> {
             }
             self.planner.retry_due(self.now());
             self.read_touched().await?;
+            self.follow_ignore_file().await?;
             let can_advance = self.start_batches()?;
             if self.jobs.is_empty() && self.planner.is_settled() {
                 if mem::take(&mut self.has_news) {
@@ -133,6 +142,10 @@ impl<'a, S: Sides> Session<'a, S> {
                 if !is_watching {
                     return Ok(self.planner.report());
                 }
+            }
+            if is_watching && self.has_news && self.now() >= self.troubles_at {
+                self.troubles_at = self.now() + TROUBLE_INTERVAL;
+                (self.on_event)(Event::Troubled(&self.planner.report().unsynced));
             }
             if can_advance {
                 continue;
@@ -224,6 +237,7 @@ impl<'a, S: Sides> Session<'a, S> {
         }
         self.ledger.join_copy(&mut self.planner);
         self.planner.refresh(refused);
+        self.ignore_file = None;
         (self.feed, self.refresh_at, self.has_news) = (Some(feed), self.now() + REFRESH_PERIOD, true);
         self.guard.store.index = index;
         if self.purpose != Purpose::Preview && !self.jobs.is_reviewing() {
@@ -249,6 +263,23 @@ impl<'a, S: Sides> Session<'a, S> {
         let tree = RefCell::new(&mut self.planner.tree);
         let walk = Walk { guard: &self.guard, tree: &tree };
         self.jobs.beside(Box::pin(walk.read_paths(touched))).await
+    }
+
+    /// Ends the session if the rules have changed. The next one drops the rows of ignored names, so no deletion follows from their absence.
+    async fn follow_ignore_file(&mut self) -> Result<(), Halt> {
+        let found = find_ignore_file(&self.planner.tree);
+        if found.is_some() && found != self.ignore_file {
+            self.ignore_file = found;
+            if self.guard.folder().reload_ignore_file().await {
+                self.take_outcomes()?;
+                self.save()?;
+                return Err(Halt::IgnoreFileChanged);
+            }
+        }
+        if let Err(trouble) = self.guard.folder().check_ignore_file() {
+            self.planner.refuse(IGNORE_FILE.to_owned(), Some(trouble));
+        }
+        Ok(())
     }
 
     /// Plans, and fills the lanes. Says whether another turn should follow at once.
@@ -297,7 +328,8 @@ impl<'a, S: Sides> Session<'a, S> {
     async fn wait_for_news(&mut self, orders: &mut mpsc::Receiver<Order>) -> Result<(), Halt> {
         let now = self.now();
         let deadlines = [self.planner.next_deadline(now), self.trashed.as_ref().map(|(due, _)| *due)];
-        let deadline = deadlines.into_iter().flatten().fold(self.refresh_at, Duration::min);
+        let deadlines = deadlines.into_iter().chain([self.has_news.then_some(self.troubles_at)]);
+        let deadline = deadlines.flatten().fold(self.refresh_at, Duration::min);
         let Some(feed) = &mut self.feed else { return Ok(()) };
         let (changes, touched, order) = {
             let (mut changes, mut touched) =

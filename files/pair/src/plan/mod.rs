@@ -9,6 +9,7 @@ mod contents;
 mod decide;
 mod deletions;
 mod half_moves;
+mod ignore_file;
 mod last_copy_guard;
 mod marks;
 pub(crate) mod mount_points;
@@ -26,6 +27,7 @@ mod tree;
 mod troubles;
 mod work_queue;
 
+pub(crate) use self::ignore_file::find_ignore_file;
 pub(crate) use self::marks::{Mark, MarkChange};
 pub(crate) use self::planner::{Load, Planner};
 pub(crate) use self::row::{Agreed, Content, Here, Local, Synced, There};

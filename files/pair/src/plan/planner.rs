@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::decide::decide_step;
+use super::ignore_file::choose_next;
 use super::last_copy_guard::{LastCopyGuard, Precaution};
 use super::marks::Mark;
 use super::old_files::{OldFiles, Verdict};
@@ -191,7 +192,7 @@ impl Planner {
     pub(crate) fn take_batch(&mut self, lane: Lane, now: Duration) -> Vec<Task> {
         let max_tasks = if lane == Lane::Small { MAX_BATCH_TASKS } else { MAX_LARGE_BATCH_TASKS };
         let (mut tasks, mut batch_bytes) = (Vec::new(), 0_u64);
-        while let Some((name, bytes)) = self.work_queue.queue(lane).first()
+        while let Some((name, bytes)) = choose_next(&self.tree, &mut self.work_queue, lane)
             && tasks.len() < max_tasks
             && (batch_bytes == 0 || batch_bytes.saturating_add(bytes) <= MAX_BATCH_BYTES)
         {

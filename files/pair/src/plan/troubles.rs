@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::{Name, Trouble, Unsynced, sets};
+use crate::{IGNORE_FILE, Name, Trouble, Unsynced, sets};
 
 /// A name that has changed under this many attempts in a row is left alone for a while.
 const MAX_ATTEMPTS: u32 = 4;
@@ -43,7 +43,7 @@ impl RetryTable {
         self.remove(name);
         let pause = match trouble {
             Trouble::Unsupported(_) | Trouble::Twin | Trouble::Denied(_) | Trouble::SideFile => None,
-            Trouble::Held(_) => None,
+            Trouble::Held(_) | Trouble::IgnoreFile(_) => None,
             Trouble::Unfinished | Trouble::Database { .. } => Some(WAIT_PAUSE),
             Trouble::Restless | Trouble::Failed(_) => {
                 let failures = self.failures.entry(name.clone()).or_default();
@@ -98,6 +98,7 @@ impl RetryTable {
     pub(super) fn list(&self) -> Vec<Unsynced> {
         let listed = self.listed.iter().filter_map(|(name, (trouble, _))| match trouble {
             Trouble::SideFile => None,
+            Trouble::IgnoreFile(_) => Some((IGNORE_FILE, trouble)),
             Trouble::Database { name, .. } => Some((name.as_str(), trouble)),
             _ => Some((name.as_str(), trouble)),
         });

@@ -3,7 +3,7 @@
 use gossamer_client::{Attributes, Modified};
 use gossamer_proto::hash::Hash;
 
-use crate::Name;
+use crate::{Name, Trouble};
 
 /// What the disk says about a file without reading it. A write changes it, unless it falls into the same tick of the disk's clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,7 +18,7 @@ pub struct Stamp {
     pub changed_ns: i64,
 }
 
-/// A regular file.
+/// A regular file, or a symbolic link that is synced. The content of a link is its target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LocalFile {
     /// Its stamp.
@@ -38,7 +38,7 @@ pub enum Found {
     File(LocalFile),
     /// A folder on the same file system.
     Folder,
-    /// Anything else, with the reason for the user: a link or a path through one, a device, another file system, a name that is no Unicode.
+    /// Anything else, with the reason for the user: a link that is not synced or a path through one, a device, another file system, a name that is no Unicode.
     Unknown(String),
 }
 
@@ -65,6 +65,15 @@ pub enum Skipped {
 /// The identity of the state folder: its inode. A copy has another one, and mounting the disk again keeps it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Marker(pub u64);
+
+/// The size of a disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Room {
+    /// All of it.
+    pub total_bytes: u64,
+    /// What this user can still fill.
+    pub free_bytes: u64,
+}
 
 /// Where something may have changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -103,6 +112,21 @@ pub trait Folder {
 
     /// Whether a name takes part. Does not touch the disk. The engine asks this of every name from either side before it uses it.
     fn admit(&self, name: &Name) -> Result<(), Skip>;
+
+    /// Reads the [ignore file](crate::IGNORE_FILE) again, and says whether its rules have changed. Only this changes what is admitted.
+    async fn reload_ignore_file(&self) -> bool {
+        false
+    }
+
+    /// Fails if the ignore file was invalid when it was last read. The store must not be changed then. Does not touch the disk.
+    fn check_ignore_file(&self) -> Result<(), Trouble> {
+        Ok(())
+    }
+
+    /// `None` if the disk does not tell. The trash then has no bound.
+    async fn room(&self) -> Option<Room> {
+        None
+    }
 
     /// The state folder that is at the folder's path now. `None` if there is none, as when the disk is not mounted.
     async fn marker(&self) -> Result<Option<Marker>, FolderError>;

@@ -12,7 +12,7 @@ pub struct Record {
     pub version: u64,
     /// Size in bytes.
     pub size: u64,
-    /// The hash of the content.
+    /// The hash of the content. That of a symbolic link differs from that of any file.
     pub hash: Hash,
     /// If the record has none: the time at which it was stored, and not executable.
     pub attributes: Attributes,
@@ -78,7 +78,7 @@ pub enum StoreError {
     /// The key lacks the right for this name, or the store does not take the name. Nothing was done.
     #[error("{0}")]
     Denied(String),
-    /// It is a link or a device, with the reason and the remedy for the user. Nothing was done.
+    /// It is a device, or a link that is not synced, with the reason and the remedy for the user. Nothing was done.
     #[error("{0}")]
     Unsupported(String),
     /// Anything else that concerns this name alone, such as a full or unreadable disk on either side. It is tried again later.

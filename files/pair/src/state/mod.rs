@@ -1,10 +1,12 @@
-//! The files in `.gossamer-pair/`: the pairing, the lock, the [`status`] and a request to [`relay`]. The engine has its base, downloads and
-//! trash there, too.
+//! The files in `.gossamer-pair/`: the pairing, the lock, the mark of a pause, the [`status`] with its [`notices`], a request to [`relay`],
+//! and what protects them from [`git_clean`]. The engine has its base, downloads and trash there, too.
 //!
 //! # Invariants
 //! - Only the holder of the [`Lock`] opens the base, or writes the status.
 //! - Nothing here makes the folder again once it is gone: its absence means that a disk is not mounted.
 
+pub mod git_clean;
+pub mod notices;
 pub mod relay;
 pub mod status;
 
@@ -26,6 +28,7 @@ use crate::{Base, BaseError, STATE_FOLDER};
 pub const STATUS_FILE: &str = "status.json";
 pub(super) const REQUEST_FILE: &str = "request.json";
 const BASE_FILE: &str = "base.redb";
+const PAUSE_FILE: &str = "paused";
 const LOCK_FILE: &str = "lock";
 /// `--status` takes the lock for an instant, to find out whether it is free.
 const LOCK_GRACE: Duration = Duration::from_millis(100);
@@ -118,11 +121,14 @@ impl StateFolder {
             );
             return Error::new(Kind::Usage, why);
         }
+        let cause = if self.root.join(".git").exists() {
+            format!("has `git clean` removed {STATE_FOLDER}/?")
+        } else {
+            format!("is its disk not mounted, or was {STATE_FOLDER}/ removed?")
+        };
         Error::new(
             Kind::Usage,
-            format!(
-                "{root} is not paired: is its disk not mounted? Nothing was changed. `{command} BUCKET/FOLDER/` pairs it"
-            ),
+            format!("{root} is not paired: {cause} Nothing was changed. `{command} BUCKET/FOLDER/` pairs it"),
         )
     }
 
@@ -140,6 +146,21 @@ impl StateFolder {
         Error::new(Kind::Refused, why)
     }
 
+    /// Whether the user has paused the pair.
+    pub fn is_paused(&self) -> bool {
+        self.path(PAUSE_FILE).exists()
+    }
+
+    /// Marks the pair as paused. A run ends when it sees that.
+    pub fn pause(&self) -> Result<(), Error> {
+        self.write(PAUSE_FILE, b"", Durability::OldOrNew)
+    }
+
+    /// Removes that mark.
+    pub fn resume(&self) -> Result<(), Error> {
+        self.remove(PAUSE_FILE)
+    }
+
     /// Makes the state folder, and the paired one if only its last part is missing. A base without a pairing describes unknown sides.
     pub fn begin(&self, pairing: &Pairing) -> Result<(), Error> {
         let mut private = DirBuilder::new();
@@ -152,7 +173,7 @@ impl StateFolder {
             }
         }
         let _lock = self.try_lock()?.ok_or_else(|| self.refuse_busy())?;
-        [BASE_FILE, STATUS_FILE].into_iter().try_for_each(|file| self.remove(file))?;
+        [BASE_FILE, STATUS_FILE, PAUSE_FILE].into_iter().try_for_each(|file| self.remove(file))?;
         // The folder may be the top of a repository.
         self.write(".gitignore", b"*\n", Durability::Unsynced)?;
         self.write_pairing(pairing)
@@ -232,9 +253,17 @@ impl StateFolder {
 
     /// Removes all but the trash, and returns that if it has files.
     pub fn end(&self, lock: Lock) -> Result<Option<PathBuf>, Error> {
-        [BASE_FILE, PAIRING_FILE, STATUS_FILE, REQUEST_FILE, "downloads"]
-            .into_iter()
-            .try_for_each(|file| self.remove(file))?;
+        [
+            BASE_FILE,
+            PAIRING_FILE,
+            STATUS_FILE,
+            REQUEST_FILE,
+            PAUSE_FILE,
+            git_clean::NESTED_REPOSITORY,
+            "downloads",
+        ]
+        .into_iter()
+        .try_for_each(|file| self.remove(file))?;
         drop(lock);
         self.remove(LOCK_FILE)?;
         let trash = self.path("trash");

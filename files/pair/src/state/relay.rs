@@ -30,6 +30,8 @@ pub enum Request {
     Delete,
     /// See [`Order::Refetch`].
     Refetch,
+    /// Notice that the pair has been paused.
+    Pause,
     /// End the watch.
     Stop,
 }
@@ -58,7 +60,7 @@ impl Request {
             Request::Refresh => Some(Order::Refresh),
             Request::Delete => Some(Order::Delete),
             Request::Refetch => Some(Order::Refetch),
-            Request::Stop => None,
+            Request::Pause | Request::Stop => None,
         }
     }
 

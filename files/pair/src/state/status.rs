@@ -5,6 +5,7 @@ use std::fs;
 use gossamer_world::World;
 use serde::{Deserialize, Serialize};
 
+use super::notices::Notices;
 use super::{STATUS_FILE, StateFolder};
 use crate::{Name, Report, Trouble};
 
@@ -23,6 +24,8 @@ pub struct Status {
     pub is_asked: bool,
     /// The outcome of the last round.
     pub remains: Remains,
+    /// What the desktop has been told of that.
+    pub notices: Notices,
 }
 
 /// Why an attempt has failed.
@@ -51,7 +54,8 @@ pub struct Remains {
 }
 
 /// A name that is not synced.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Unsynced {
     /// Its path in the pair.
     pub name: String,
@@ -59,6 +63,23 @@ pub struct Unsynced {
     pub why: String,
     /// It will be synced without anybody's help.
     pub passing: bool,
+    /// It waits for something, such as a program that has it open.
+    pub waiting: bool,
+    /// It is a symbolic link that is left out. That is no failure.
+    pub skipped: bool,
+}
+
+impl Unsynced {
+    /// Converts an entry of a report.
+    pub fn of(left: &crate::Unsynced) -> Unsynced {
+        Unsynced {
+            name: left.name.clone(),
+            why: left.trouble.to_string(),
+            passing: left.trouble == Trouble::Unfinished,
+            waiting: !left.trouble.is_failure(),
+            skipped: left.trouble.is_skipped_link(),
+        }
+    }
 }
 
 impl Status {
@@ -74,15 +95,10 @@ impl Remains {
     /// Converts a report.
     pub fn of(report: &Report) -> Remains {
         let texts = |names: &[Name]| names.iter().map(Name::to_string).collect();
-        let convert = |left: &crate::Unsynced| Unsynced {
-            name: left.name.clone(),
-            why: left.trouble.to_string(),
-            passing: left.trouble == Trouble::Unfinished,
-        };
         Remains {
             files: report.files,
             conflicts: texts(&report.conflicts),
-            unsynced: report.unsynced.iter().map(convert).collect(),
+            unsynced: report.unsynced.iter().map(Unsynced::of).collect(),
             held_here: texts(&report.held_here),
             held_there: texts(&report.held_there),
         }

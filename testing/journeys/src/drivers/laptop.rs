@@ -8,7 +8,8 @@ use anyhow::{Result, ensure};
 use gossamer_client::Silent;
 use gossamer_in_process::Machine;
 use gossamer_pair::real::{ClusterStore, DiskFolder, SystemClock};
-use gossamer_pair::{Base, Engine, Mode, Order, Report, STATE_FOLDER};
+use gossamer_pair::trash::restore_files;
+use gossamer_pair::{Base, Engine, Mode, Name, Order, Report, STATE_FOLDER};
 use tempfile::TempDir;
 use tokio::sync::mpsc;
 
@@ -26,6 +27,15 @@ impl Laptop {
     /// The local path of a full name.
     pub(crate) fn locate(&self, name: &str) -> PathBuf {
         self.0.path().join(name.strip_prefix(HOME).unwrap_or(name))
+    }
+
+    /// `pair --restore`, of a file that is missing.
+    pub(crate) fn restore(&self, machine: &Machine, name: &str) -> Result<()> {
+        let folder = DiskFolder::new(self.0.path(), HOME, Default::default());
+        let name = Name::parse(name.strip_prefix(HOME).unwrap_or(name))?;
+        let restored = machine.waiter.wait(restore_files(&folder, &name, None))?;
+        ensure!(matches!(&restored[..], [only] if only.outcome == Ok(name)), "{restored:?}");
+        Ok(())
     }
 
     /// `pair --yes`. Returns how many files both sides have.

@@ -183,6 +183,8 @@ fn carry_laptop() -> Steps {
         on_laptop(OnLaptop::Save("home/docs/b", Content::of_size(30))),
         Rc::new(RollBack { folder: HOME, to: Label(2), course: Course::Command, way_back: Label(3) }),
         on_laptop(OnLaptop::Sync),
+        on_laptop(OnLaptop::Restore("home/docs/b", Content::of_size(30))),
+        on_laptop(OnLaptop::Remove("home/docs/b")),
         Rc::new(BackUp { label: Label(4) }),
         on_laptop(OnLaptop::Save("home/docs/b", Content::of_size(40))),
         Rc::new(Restore),

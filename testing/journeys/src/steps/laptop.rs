@@ -15,6 +15,8 @@ pub(super) enum OnLaptop {
     Sync,
     Save(&'static str, Content),
     Remove(&'static str),
+    /// Takes a file out of the trash, which must have this content.
+    Restore(&'static str, Content),
     /// A restore has lost this file, and the laptop still has it.
     GiveBack(&'static str, Content),
 }
@@ -27,9 +29,9 @@ impl Step for OnLaptop {
     fn predict(&self, model: &mut Model) -> Option<()> {
         match *self {
             OnLaptop::Sync => {}
-            OnLaptop::Save(name, content) | OnLaptop::GiveBack(name, content) => {
-                model.write(name, content, Author::Other)
-            }
+            OnLaptop::Save(name, content)
+            | OnLaptop::Restore(name, content)
+            | OnLaptop::GiveBack(name, content) => model.write(name, content, Author::Other),
             OnLaptop::Remove(name) => _ = model.vacate(name, Departure::Deleted, Author::Other)?,
         }
         Some(())
@@ -40,6 +42,7 @@ impl Step for OnLaptop {
         match *self {
             OnLaptop::Sync | OnLaptop::GiveBack(..) => {}
             OnLaptop::Save(name, content) => fs::write(laptop.locate(name), content.to_bytes())?,
+            OnLaptop::Restore(name, _) => laptop.restore(&site.running.machine, name)?,
             OnLaptop::Remove(name) => fs::remove_file(laptop.locate(name))?,
         }
         let (files, tree) = (laptop.sync(&site.running.machine)?, after.files.tree());

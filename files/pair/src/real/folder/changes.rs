@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use gossamer_sync::watch::FolderWatcher;
 use gossamer_sync::{Exclude, Seen};
-use tokio::sync::{Mutex, mpsc};
+use tokio::sync::{Mutex, mpsc, watch};
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::{Name, Touched};
@@ -20,26 +20,35 @@ const POLL_INTERVAL: Duration = Duration::from_secs(30);
 
 pub(super) struct Changes {
     reports: Mutex<mpsc::Receiver<Touched>>,
+    /// The patterns of this laptop.
+    own_patterns: Vec<String>,
+    exclude: watch::Sender<Exclude>,
     _listener: AbortOnDropHandle<()>,
 }
 
 struct Listener {
     root: PathBuf,
-    exclude: Exclude,
+    exclude: watch::Receiver<Exclude>,
     reports: mpsc::Sender<Touched>,
 }
 
 impl Changes {
     /// Every later change is reported. The error says why that will be late.
-    pub(super) async fn begin(root: &Path, exclude: &Exclude) -> (Changes, io::Result<()>) {
+    pub(super) async fn begin(root: &Path, own: &[String], shared: &[String]) -> (Changes, io::Result<()>) {
         let (reports, received) = mpsc::channel(MAX_WAITING_REPORTS);
-        let listener = Listener { root: root.to_owned(), exclude: exclude.clone(), reports };
+        let (exclude, followed) = watch::channel(combine_patterns(own, shared));
+        let mut listener = Listener { root: root.to_owned(), exclude: followed, reports };
         let (watcher, listening) = match listener.watch().await {
             Ok(watcher) => (Some(watcher), Ok(())),
             Err(error) => (None, Err(error)),
         };
         let _listener = AbortOnDropHandle::new(tokio::spawn(listener.run(watcher)));
-        (Changes { reports: Mutex::new(received), _listener }, listening)
+        (Changes { reports: Mutex::new(received), own_patterns: own.to_vec(), exclude, _listener }, listening)
+    }
+
+    /// Listens anew, with these patterns of the ignore file.
+    pub(super) fn set_shared_patterns(&self, shared: &[String]) {
+        self.exclude.send_replace(combine_patterns(&self.own_patterns, shared));
     }
 
     pub(super) async fn next(&self) -> Touched {
@@ -50,16 +59,26 @@ impl Changes {
     }
 }
 
+/// Without patterns, more folders are watched than need be.
+fn combine_patterns(own: &[String], shared: &[String]) -> Exclude {
+    Exclude::of_saved(&[own, shared].concat()).unwrap_or_default()
+}
+
 impl Listener {
-    async fn watch(&self) -> io::Result<FolderWatcher> {
-        FolderWatcher::new(&self.root, self.exclude.clone(), Seen::default()).await
+    async fn watch(&mut self) -> io::Result<FolderWatcher> {
+        let exclude = self.exclude.borrow_and_update().clone();
+        FolderWatcher::new(&self.root, exclude, Seen::default()).await
     }
 
-    async fn run(self, mut watcher: Option<FolderWatcher>) {
+    async fn run(mut self, mut watcher: Option<FolderWatcher>) {
         loop {
             let pause = match watcher.take() {
                 Some(watcher) => {
-                    self.pass_on(watcher).await;
+                    let mut exclude = self.exclude.clone();
+                    tokio::select! {
+                        () = self.pass_on(watcher) => {}
+                        _ = exclude.changed() => {}
+                    }
                     RESTART_DELAY
                 }
                 None => POLL_INTERVAL,

@@ -2,11 +2,15 @@
 //!
 //! # Invariants
 //! - A name becomes a path only by [`user_file::join`], and is used only after each folder above it was seen to be an ordinary one.
+//! - No call follows a link. A link gets a name in the folder only by a rename, which checks it against that name.
 //!
 //! # What it does not guarantee
 //! - A folder that is replaced by a link between that look and the call is followed.
 
 mod changes;
+mod ignore_file;
+mod links;
+mod room;
 mod scanner;
 mod skipped;
 mod spelling;
@@ -26,11 +30,17 @@ use gossamer_sync::Exclude;
 use gossamer_sync::rule::{Bounds, Links, Mode};
 use gossamer_world::user_file::{self, Kind, Stat, System, Time};
 use gossamer_world::{Blocking, World};
+use parking_lot::RwLock;
 
 use self::changes::Changes;
+pub(super) use self::links::make_link;
 use self::scanner::Scanner;
 use self::successors::Successors;
-use crate::{Attributes, Folder, FolderError, Found, Hash, Marker, Name, Skip, Skipped, Stamp, Touched};
+use crate::ignore::{IgnoreRules, find_git_folder};
+use crate::link::hash_link;
+use crate::{
+    Attributes, Folder, FolderError, Found, Hash, Marker, Name, Room, Skip, Skipped, Stamp, Touched, Trouble,
+};
 
 /// Up to this many names are flushed one by one. The whole file system may have much more to write, for other programs.
 const MAX_SINGLE_FLUSHES: usize = 16;
@@ -41,11 +51,20 @@ pub struct DiskFolder {
     /// The folder in the store, with its slash.
     there: String,
     exclude: Exclude,
+    rules: RwLock<IgnoreRules>,
+    /// The ignore file that counts while the disk has none.
+    assumed_ignore_file: Vec<u8>,
     bounds: Bounds,
     scanner: Arc<Scanner>,
     successors: Successors,
     changes: Option<Changes>,
     blocking: Blocking,
+}
+
+/// The path of what the engine takes for a file.
+enum Content {
+    File(PathBuf),
+    Link(PathBuf),
 }
 
 impl DiskFolder {
@@ -56,6 +75,8 @@ impl DiskFolder {
             root: root.to_owned(),
             there: there.to_owned(),
             exclude,
+            rules: RwLock::new(ignore_file::read_rules(root).unwrap_or_default()),
+            assumed_ignore_file: Vec::new(),
             bounds: Bounds::new(root, Links::Inside),
             scanner,
             successors: Successors::default(),
@@ -64,17 +85,35 @@ impl DiskFolder {
         }
     }
 
-    /// Begins to listen for changes. After an error, such as a limit of the system, it has everything walked now and then instead.
-    pub async fn listen(&mut self) -> io::Result<()> {
-        let (changes, listening) = Changes::begin(&self.root, &self.exclude).await;
+    /// For a dry run, which fetches nothing: the content of the ignore file in the store. It counts if the disk has none.
+    pub fn assume_ignore_file(&mut self, content: Vec<u8>) {
+        self.assumed_ignore_file = content;
+    }
+
+    /// Begins to listen for changes, except in ignored folders and in those that these patterns exclude.
+    /// After an error, such as a limit of the system, it has everything walked now and then instead.
+    pub async fn listen(&mut self, excluded: &[String]) -> io::Result<()> {
+        let shared = self.rules.read().patterns.clone();
+        let (changes, listening) = Changes::begin(&self.root, excluded, &shared).await;
         self.changes = Some(changes);
         listening
     }
 
     /// The path of a regular file.
     fn reach_file(&self, name: &Name) -> Result<PathBuf, FolderError> {
+        match self.reach_content(name)? {
+            Content::File(path) => Ok(path),
+            Content::Link(_) => Err(FolderError::Missing),
+        }
+    }
+
+    fn reach_content(&self, name: &Name) -> Result<Content, FolderError> {
         let path = self.scanner.reach(name)?;
-        if Stat::of_path(&path)?.kind == Kind::File { Ok(path) } else { Err(FolderError::Missing) }
+        match Stat::of_path(&path)?.kind {
+            Kind::File => Ok(Content::File(path)),
+            Kind::Link if cfg!(unix) => Ok(Content::Link(path)),
+            _ => Err(FolderError::Missing),
+        }
     }
 }
 
@@ -91,12 +130,35 @@ impl Folder for DiskFolder {
             return Ok(());
         }
         let is_own = self.bounds.find_own_by_name(name.as_str()).is_some();
-        if is_own || self.exclude.fits(name.as_str()) || FileSink::is_part(name.leaf().as_ref()) {
+        let is_ignored = self.exclude.fits(name.as_str()) || self.rules.read().ignores(name);
+        if is_own || is_ignored || FileSink::is_part(name.leaf().as_ref()) {
             return Err(Skip::Excluded);
         }
         let refuse = |why: &dyn Display| Skip::Refused(format!("{why}; rename it, or --exclude it"));
         System::THIS.check_path(name.as_str()).map_err(|why| refuse(&why))?;
         name::check_entry(&format!("{}{name}", self.there)).map_err(|why| refuse(&why))
+    }
+
+    async fn reload_ignore_file(&self) -> bool {
+        let assume = || IgnoreRules::parse(Ok(self.assumed_ignore_file.clone()));
+        let (new, mut rules) =
+            (ignore_file::read_rules(&self.root).unwrap_or_else(assume), self.rules.write());
+        if (&new.patterns, &new.fault) == (&rules.patterns, &rules.fault) {
+            return false;
+        }
+        if let Some(changes) = &self.changes {
+            changes.set_shared_patterns(&new.patterns);
+        }
+        *rules = new;
+        true
+    }
+
+    fn check_ignore_file(&self) -> Result<(), Trouble> {
+        self.rules.read().fault.clone().map_or(Ok(()), |fault| Err(Trouble::IgnoreFile(fault)))
+    }
+
+    async fn room(&self) -> Option<Room> {
+        room::measure_room(&self.root).ok().filter(|room| room.total_bytes > 0)
     }
 
     async fn marker(&self) -> Result<Option<Marker>, FolderError> {
@@ -120,13 +182,21 @@ impl Folder for DiskFolder {
     }
 
     async fn hash(&self, name: &Name) -> Result<Hash, FolderError> {
-        let path = self.reach_file(name)?;
+        let path = match self.reach_content(name)? {
+            Content::File(path) => path,
+            Content::Link(path) => return Ok(hash_link(Hash::of(&links::read_target(&path)?))),
+        };
         let hash = move || io::Result::Ok(blake3::Hasher::new().update_reader(File::open(path)?)?.finalize());
         Ok(Hash::from(*self.blocking.run(hash).await?.as_bytes()))
     }
 
     async fn read_start(&self, name: &Name) -> Result<Vec<u8>, FolderError> {
-        let path = self.reach_file(name)?;
+        let path = match self.reach_content(name)? {
+            Content::File(path) => path,
+            Content::Link(path) => {
+                return Ok(links::read_target(&path)?.into_iter().take(HEADER_BYTES).collect());
+            }
+        };
         let read = move || {
             let mut start = Vec::new();
             File::open(path)?.take(HEADER_BYTES as u64).read_to_end(&mut start).map(|_| start)
@@ -145,7 +215,14 @@ impl Folder for DiskFolder {
     }
 
     async fn rename(&self, from: &Name, to: &Name) -> Result<(), FolderError> {
-        let (from, to) = (self.reach_file(from)?, self.scanner.reach(to)?);
+        let from = match self.reach_content(from)? {
+            Content::Link(path) if !to.is_in_state_folder() => {
+                let checked = self.scanner.links.check(to.as_str(), &path);
+                checked.map(|()| path).map_err(|skipped| FolderError::Failed(skipped.to_string()))?
+            }
+            Content::File(path) | Content::Link(path) => path,
+        };
+        let to = self.scanner.reach(to)?;
         user_file::rename_new(&from, &to)?;
         self.scanner.spellings.note_removed(&from);
         self.scanner.spellings.note_added(&to);
@@ -168,7 +245,10 @@ impl Folder for DiskFolder {
     }
 
     async fn set_attributes(&self, name: &Name, attributes: Attributes) -> Result<(), FolderError> {
-        Ok(give_attributes(&user_file::open_attributes(&self.reach_file(name)?)?, attributes)?)
+        match self.reach_content(name)? {
+            Content::File(path) => Ok(give_attributes(&user_file::open_attributes(&path)?, attributes)?),
+            Content::Link(path) => Ok(links::set_link_time(&path, attributes.modified)?),
+        }
     }
 
     async fn make_folder(&self, name: &Name) -> Result<(), FolderError> {
@@ -207,7 +287,15 @@ impl Folder for DiskFolder {
 
     async fn touched(&self) -> Touched {
         let Some(changes) = &self.changes else { return std::future::pending().await };
-        let touched = changes.next().await;
+        let mut touched = changes.next().await;
+        // The system reports nothing from a folder such as `.git/logs/` if a pattern matches it, although it is not ignored.
+        if let Touched::Names(names) = &mut touched
+            && !self.rules.read().patterns.is_empty()
+        {
+            for name in names {
+                *name = find_git_folder(name).map_or_else(|| name.clone(), Name::of_valid);
+            }
+        }
         self.scanner.spellings.forget_all();
         touched
     }
@@ -279,7 +367,8 @@ mod tests {
         for absent in ["none", "none/a", "own/a", "OWN"] {
             assert_eq!(folder.look(&name(absent)).await, Ok(Found::Absent), "{absent}");
         }
-        assert!(folder.list(&name("out/")).await.is_err() && folder.hash(&name("link")).await.is_err());
+        assert!(folder.list(&name("out/")).await.is_err());
+        assert_ne!(folder.hash(&name("link")).await, Ok(Hash::of(b"other")));
         for (from, to) in [("own", "out/own"), ("out/other", "other"), ("link", "other"), ("own", "link")] {
             assert!(folder.rename(&name(from), &name(to)).await.is_err(), "{from} {to}");
         }
@@ -288,5 +377,23 @@ mod tests {
                 && folder.remove(&name("out/")).await.is_err()
         );
         assert_eq!([&inside, &outside].map(|dir| fs::read_dir(dir).unwrap().count()), [3, 1]);
+    }
+
+    /// A link is checked at each name that it gets, and one in the trash is no way to another place.
+    #[tokio::test]
+    async fn no_rename_takes_a_link_where_it_leads_out() {
+        let dir = tempfile::tempdir().unwrap();
+        let trash = ".gossamer-pair/trash/day/hash";
+        ["a", &format!("{trash}/a")].iter().for_each(|it| fs::create_dir_all(dir.path().join(it)).unwrap());
+        for (link, target) in [("a/up", ".."), ("a/next", "."), ("own", "/missing"), ("a/hop", "own/x")] {
+            symlink(target, dir.path().join(link)).unwrap();
+        }
+        let folder = DiskFolder::new(dir.path(), "docs/", Exclude::default());
+        let rename = async |from: &str, to: &str| folder.rename(&name(from), &name(to)).await;
+        for (from, to) in [("a/up", "up"), ("a/hop", "hop"), ("a/next", "a/up/next")] {
+            assert!(rename(from, to).await.is_err(), "{from} {to}");
+        }
+        rename("a/up", &format!("{trash}/a/up")).await.unwrap();
+        assert_eq!(rename("a/next", &format!("{trash}/a/up/next")).await, Err(FolderError::Missing));
     }
 }

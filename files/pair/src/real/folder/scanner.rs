@@ -10,6 +10,7 @@ use gossamer_world::user_file::{self, Kind, Stat};
 use parking_lot::Mutex;
 
 use super::convert_stamp;
+use super::links::LinkCheck;
 use super::spelling::Spellings;
 use crate::real::site::{FORMAT_FILE, Taken};
 use crate::{FolderError, Found, LocalFile, Marker, Name, STATE_FOLDER};
@@ -21,12 +22,19 @@ pub(super) struct Scanner {
     /// The folders that were last seen to be taken, so that a look below them need not ask again.
     taken: Mutex<HashMap<PathBuf, Taken>>,
     pub(super) spellings: Spellings,
+    pub(super) links: LinkCheck,
 }
 
 impl Scanner {
     pub(super) fn new(root: &Path) -> Scanner {
         let device = AtomicU64::new(Stat::of_path(root).map_or(0, |stat| stat.stamp.id.device));
-        Scanner { root: root.to_owned(), device, taken: Mutex::default(), spellings: Spellings::default() }
+        Scanner {
+            root: root.to_owned(),
+            device,
+            taken: Mutex::default(),
+            spellings: Spellings::default(),
+            links: LinkCheck::new(root),
+        }
     }
 
     pub(super) fn find_marker(&self) -> Result<Option<Marker>, FolderError> {
@@ -60,6 +68,7 @@ impl Scanner {
         match find(&path)? {
             None => Ok(Found::Absent),
             Some(_) if !is_state(name) && self.spellings.is_twin(&path)? => Ok(Found::Twin),
+            Some(stat) if stat.kind == Kind::Link => Ok(self.classify_link(name.as_path(), &path, stat)),
             Some(stat) if is_state(name) => Ok(self.classify(stat)),
             Some(stat) => Ok(self.examine(&path, stat)),
         }
@@ -89,6 +98,9 @@ impl Scanner {
                 Ok(stat) if stat.kind == Kind::Folder && !is_state(folder) => {
                     self.examine(&entry.path(), stat)
                 }
+                Ok(stat) if stat.kind == Kind::Link => {
+                    self.classify_link(&format!("{folder}{}", leaf.display()), &entry.path(), stat)
+                }
                 Ok(stat) => self.classify(stat),
             };
             let slash = if found == Found::Folder { "/" } else { "" };
@@ -98,17 +110,20 @@ impl Scanner {
         Ok(listed)
     }
 
-    /// What a name counts as because of a folder above it. The folders in the state folder are our own.
+    /// What a name counts as because of a folder above it. The folders in the state folder are our own, but links come there with the user's files.
     fn find_obstacle(&self, name: &Name) -> Result<Option<Found>, FolderError> {
         if is_state(name) {
-            return Ok(None);
+            return self.find_obstacle_in_state(name);
         }
         let mut path = self.root.clone();
-        for part in name.parent().split_terminator('/') {
+        for (part, folder) in name.parent().split_terminator('/').zip(name.ancestors()) {
             path = user_file::join(&path, part).map_err(io::Error::from)?;
             let found = match find(&path)? {
                 None => Found::Absent,
                 Some(_) if self.spellings.is_twin(&path)? => Found::Twin,
+                Some(stat) if stat.kind == Kind::Link => {
+                    self.classify_link(folder.trim_end_matches('/'), &path, stat)
+                }
                 Some(stat) if self.taken.lock().contains_key(&path) => self.examine(&path, stat),
                 Some(stat) => self.classify(stat),
             };
@@ -119,6 +134,25 @@ impl Scanner {
             }
         }
         Ok(None)
+    }
+
+    /// The state folder, and the folders directly in it, are never links.
+    fn find_obstacle_in_state(&self, name: &Name) -> Result<Option<Found>, FolderError> {
+        for folder in name.ancestors().skip(2) {
+            if find(&self.join(folder)?)?.is_none_or(|stat| stat.kind != Kind::Folder) {
+                return Ok(Some(Found::Absent));
+            }
+        }
+        Ok(None)
+    }
+
+    /// A link in the state folder is checked when it leaves.
+    fn classify_link(&self, name: &str, path: &Path, stat: Stat) -> Found {
+        let is_own = cfg!(unix) && name.split('/').next() == Some(STATE_FOLDER);
+        match if is_own { Ok(()) } else { self.links.check(name, path) } {
+            Ok(()) => self.classify(Stat { kind: Kind::File, ..stat }),
+            Err(skipped) => Found::Unknown(skipped.to_string()),
+        }
     }
 
     /// Classifies, and looks into a folder.
@@ -143,8 +177,7 @@ impl Scanner {
                 return Found::Folder;
             }
             Kind::Folder => "it is on another file system; --exclude it, and pair it separately if needed",
-            Kind::Link => "it is a link; replace it with its target, or --exclude it",
-            Kind::Other => "it is neither an ordinary file nor a folder; --exclude it",
+            Kind::Link | Kind::Other => "it is neither an ordinary file nor a folder; --exclude it",
         };
         Found::Unknown(why.to_owned())
     }

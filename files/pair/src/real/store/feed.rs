@@ -54,6 +54,7 @@ impl ClusterFeed {
     pub(super) async fn begin(link: Rc<Link>) -> Result<ClusterFeed, StoreError> {
         let began = link.client.last_index().await.map_err(|error| convert_general(error.kind(), error))?;
         link.records.forget_special();
+        link.refusals.forget_old();
         let pages = Fetched::spawn(|pages| send_pages(link.client.clone(), link.there.clone(), pages));
         Ok(ClusterFeed { link, began, pages, ahead: HashMap::new(), messages: None })
     }

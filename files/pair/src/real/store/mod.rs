@@ -2,7 +2,9 @@
 
 mod download;
 mod feed;
+mod links;
 mod records;
+mod refusals;
 mod upload;
 
 use std::path::{Path, PathBuf};
@@ -12,15 +14,17 @@ use std::sync::Arc;
 use gossamer_client::{
     Bytes, BytesSource, Client, Kind, Progress, PutError, PutOptions, Silent, StatError, sqlite,
 };
+use gossamer_proto::mount::REGULAR;
 use gossamer_proto::{hex, name};
 use gossamer_sync::many::Budget;
 use gossamer_sync::rule::{self, Mode, put_within_mode};
 use gossamer_world::World;
 use tokio::sync::Semaphore;
 
-use self::download::Downloader;
 use self::feed::ClusterFeed;
+use self::links::Symlinks;
 use self::records::Records;
+use self::refusals::Refusals;
 use self::upload::StampedFile;
 use crate::{Condition, Download, Identity, Name, Record, Store, StoreError, Upload};
 
@@ -38,6 +42,7 @@ struct Link {
     /// The paired folder, with its slash.
     there: String,
     records: Records,
+    refusals: Refusals,
     budget: Budget,
     opens: Semaphore,
     progress: Arc<dyn Progress>,
@@ -50,7 +55,16 @@ impl ClusterStore {
         let (records, budget, world) = (Records::default(), Budget::default(), World::real());
         let opens = Semaphore::new(MAX_OPENS);
         ClusterStore {
-            link: Rc::new(Link { client, there: there.to_owned(), records, budget, opens, progress, world }),
+            link: Rc::new(Link {
+                client,
+                there: there.to_owned(),
+                records,
+                refusals: Refusals::default(),
+                budget,
+                opens,
+                progress,
+                world,
+            }),
         }
     }
 }
@@ -145,7 +159,13 @@ impl Store for ClusterStore {
         upload: Upload<Self::File>,
         condition: Condition,
     ) -> Result<Record, StoreError> {
+        let (links, full) = (Symlinks(&self.link), self.link.complete(name));
+        if let Some(path) = upload.file.as_deref().filter(|path| path.is_symlink()) {
+            return Box::pin(links.put(name, path, &upload, condition)).await;
+        }
         let (link, Upload { file, stamp, attributes }) = (&*self.link, upload);
+        link.refusals.check(&link.client, &full, stamp.size).await?;
+        let replaces_link = links.is_replaced(name, condition).await?;
         let _room = link.budget.room_to_store(stamp.size).await;
         let turn = link.opens.acquire().await;
         // A later change of the mode changes the stamp.
@@ -153,8 +173,13 @@ impl Store for ClusterStore {
         let source = StampedFile::open(&link.world, file, stamp).await?;
         drop(turn);
         let options = PutOptions { condition: Some(condition), attributes: Some(attributes) };
-        let upload = rule::Upload { name: &link.complete(name), options, mode };
-        match Box::pin(put_within_mode(&link.client, upload, source, &*link.progress)).await {
+        let stored = if replaces_link {
+            Box::pin(links.put_with_mode(&full, source, options, REGULAR | mode.bits())).await
+        } else {
+            let upload = rule::Upload { name: &full, options, mode };
+            Box::pin(put_within_mode(&link.client, upload, source, &*link.progress)).await
+        };
+        match stored.inspect_err(|error| link.refusals.note(&full, error)) {
             Ok(stored) => Ok(Record {
                 version: stored.version,
                 size: stored.size,
@@ -239,6 +264,6 @@ impl Store for ClusterStore {
     }
 
     async fn fetch(&self, downloads: Vec<Download<Self::File>>) -> Vec<Result<(), StoreError>> {
-        Box::pin(Downloader(&self.link).fetch(downloads)).await
+        Box::pin(Symlinks(&self.link).fetch(downloads)).await
     }
 }

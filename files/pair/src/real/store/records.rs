@@ -2,7 +2,7 @@
 //! and its mode.
 
 use std::cell::{Cell, RefCell};
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::time::Instant;
 
 use gossamer_client::{Info, Object};
@@ -11,7 +11,9 @@ use gossamer_proto::mount::{FOLDER, REGULAR, TYPE_BITS};
 use gossamer_proto::v1::{Description, Posix};
 use gossamer_sync::rule::Mode;
 
-use crate::{Attributes, Record, StoreError};
+use super::links::SYMLINK;
+use crate::link::hash_link;
+use crate::{Attributes, Hash, Record, StoreError};
 
 /// Content that has stayed this long counts as saved, as it does for undo (ADR 86).
 const MAX_UNFINISHED_MS: u64 = 60_000;
@@ -22,7 +24,9 @@ const USUAL_BITS: u32 = 0o644;
 pub(super) struct Records {
     /// The cluster's time in milliseconds, and when it was heard. The laptop's own clock may be far off.
     cluster_time: Cell<Option<(u64, Instant)>>,
-    /// The versions of the links and devices that mounts have stored, by their full names.
+    /// The hashes of the symbolic links that were seen, with their full names. A record says no more than its hash.
+    links: RefCell<HashMap<String, HashSet<Hash>>>,
+    /// The versions of the devices, pipes and sockets that mounts have stored, by their full names.
     special: RefCell<HashMap<String, u64>>,
     /// The modes that give less than [`USUAL_BITS`], with their versions, by full names.
     modes: RefCell<HashMap<String, (u64, Mode)>>,
@@ -43,7 +47,10 @@ impl Records {
     }
 
     pub(super) fn convert(&self, info: &Info, marks: Marks) -> Record {
-        if marks.posix.is_some_and(|posix| ![0, REGULAR, FOLDER].contains(&(posix.mode & TYPE_BITS))) {
+        let kind = marks.posix.map_or(0, |posix| posix.mode & TYPE_BITS);
+        if kind == SYMLINK {
+            self.note_link(&info.name, hash_link(info.blake3));
+        } else if ![0, REGULAR, FOLDER].contains(&kind) {
             self.special.borrow_mut().insert(info.name.clone(), info.version);
         }
         self.note_mode(&info.name, info.version, Mode::stored(marks.posix));
@@ -53,10 +60,23 @@ impl Records {
         Record {
             version: info.version,
             size: info.size,
-            hash: info.blake3,
+            hash: if kind == SYMLINK { hash_link(info.blake3) } else { info.blake3 },
             attributes: Attributes { modified: info.modified(), executable: info.is_executable() },
             is_unfinished: marks.is_unfinished && !has_stayed,
         }
+    }
+
+    pub(super) fn note_link(&self, name: &str, hash: Hash) {
+        self.links.borrow_mut().entry(name.to_owned()).or_default().insert(hash);
+    }
+
+    /// Whether some version of a name was seen to be a link.
+    pub(super) fn was_link(&self, name: &str) -> bool {
+        self.links.borrow().contains_key(name)
+    }
+
+    pub(super) fn is_link(&self, name: &str, record: Record) -> bool {
+        self.links.borrow().get(name).is_some_and(|hashes| hashes.contains(&record.hash))
     }
 
     /// A name that is removed counts as open. News of an earlier version opens nothing.
@@ -82,10 +102,10 @@ impl Records {
         self.check_ordinary(&info.name, info.version).map(|()| record)
     }
 
-    /// Fails for a version that was seen to be a link or a device.
+    /// Fails for a version that was seen to be a device, a pipe or a socket.
     pub(super) fn check_ordinary(&self, name: &str, version: u64) -> Result<(), StoreError> {
         if self.special.borrow().get(name) == Some(&version) {
-            let why = "in the store, it is a link or a device; --exclude it";
+            let why = "in the store, it is a device, a pipe or a socket; --exclude it";
             return Err(StoreError::Unsupported(why.to_owned()));
         }
         Ok(())
@@ -100,7 +120,6 @@ impl Records {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Hash;
 
     /// The minute is that of the cluster, whose clock is in 1970 here.
     #[test]
