@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154 # ./test sets `built` and `results`
 # The parts of `./test --long`, which sources this file. Each prints its results; docs/design/reliability.md explains the figures.
 
-long_parts=(suite packages image arm windows seeds drops bugs relays journeys laptops disks idle releases sizes start s3 webdav address alerts shares mounts volumes nemesis spread back power two failover far fuzz soak overload)
+long_parts=(suite packages image arm windows seeds drops bugs relays journeys laptops repositories disks idle releases sizes start s3 webdav address alerts shares mounts volumes nemesis spread back power two failover far fuzz soak overload)
 
 # Builds the packages, and unpacks the program as target/gossamer.
 package() {
@@ -35,6 +35,7 @@ long_bugs() { "$built/gossamer-sim" bugs; }
 long_relays() { "$built/gossamer-sim" relays 0..3; }
 long_journeys() { "$built/gossamer-journeys" seeds "$seed..$((seed + 2000))"; }
 long_laptops() { GOSSAMER_SEEDS=${GOSSAMER_SEEDS:-0..30000} suite gossamer-laptops --test it; }
+long_repositories() { GOSSAMER_LONG=1 GOSSAMER_SEEDS=$seed..$((seed + 3)) suite gossamer --test it -- pair::workshop; }
 long_disks() { GOSSAMER_LONG=1200 suite gossamer-nemesis --test it; }
 long_idle() { GOSSAMER_LONG=1 suite gossamer --test it -- lan::idle::for_five_minutes; }
 

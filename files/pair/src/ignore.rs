@@ -10,6 +10,7 @@ use gossamer_sync::{Exclude, exclude_list};
 use gossamer_world::text_file;
 
 use crate::Name;
+use crate::sets::git;
 
 /// The file at the top of a pair with the patterns that all laptops share.
 pub const IGNORE_FILE: &str = ".gossamerignore";
@@ -51,14 +52,8 @@ impl IgnoreRules {
         if self.patterns.is_empty() || name.as_str() == IGNORE_FILE {
             return false;
         }
-        self.exclude.fits(find_git_folder(name).unwrap_or(name.as_str()))
+        self.exclude.fits(git::find_repository(name).unwrap_or(name.as_str()))
     }
-}
-
-/// The outermost `.git` folder above a name, or conflict copy of one.
-pub(crate) fn find_git_folder(name: &Name) -> Option<&str> {
-    let is_git = |leaf: &str| leaf == ".git" || leaf.starts_with(".git (conflict, ");
-    name.ancestors().find(|folder| folder.rsplit('/').nth(1).is_some_and(is_git))
 }
 
 /// The lock files of office programs are synced, because they warn colleagues.

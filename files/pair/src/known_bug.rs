@@ -35,11 +35,19 @@ pub enum KnownBug {
     EditStranded,
     /// After a conflict, the save of an editor that has not reloaded the file counts as an edit of the other version.
     StaleEditor,
+    /// The files of a git repository are synced one by one.
+    RepositoryUnrecognized,
+    /// `git status` changes a repository.
+    ReadingIsAChange,
+    /// If both sides have changed a repository, the state of the store replaces the local one without a copy.
+    StoredStateWins,
+    /// Objects are deleted in the store although another laptop is about to send a state that needs them.
+    PruningUnannounced,
 }
 
 impl KnownBug {
     /// All of them.
-    pub const ALL: [KnownBug; 15] = [
+    pub const ALL: [KnownBug; 19] = [
         KnownBug::HalfMove,
         KnownBug::MountPointForgotten,
         KnownBug::OldFilesSpread,
@@ -55,6 +63,10 @@ impl KnownBug {
         KnownBug::TrashUnchecked,
         KnownBug::MarkerIgnored,
         KnownBug::DatabaseUnrecognized,
+        KnownBug::RepositoryUnrecognized,
+        KnownBug::ReadingIsAChange,
+        KnownBug::StoredStateWins,
+        KnownBug::PruningUnannounced,
     ];
 }
 

@@ -28,9 +28,10 @@ pub use self::engine::{Engine, Mode, Order};
 pub use self::ignore::{IGNORE_FILE, MAX_IGNORE_FILE_BYTES};
 pub use self::name::{Name, NotAName, STATE_FOLDER};
 pub use self::report::{
-    Action, Event, Hold, Join, Preview, Report, Side, Stop, Trouble, Unsynced, Verb, Wait,
+    Action, Event, Hold, Join, Preview, Report, RepositoryWait, Side, Stop, Trouble, Unsynced, Verb, Wait,
 };
+pub use self::sets::git::digest_index;
 pub use self::sides::{
-    Change, Clock, Download, Feed, Folder, FolderError, Found, Identity, LocalFile, Marker, Record, Room,
-    Skip, Skipped, Stamp, Store, StoreError, Touched, Upload,
+    Change, Clock, Download, Duplicate, Feed, Folder, FolderError, Found, Identity, LocalFile, Marker, Part,
+    Record, Room, Skip, Skipped, Stamp, Store, StoreError, Touched, Transacted, Upload,
 };

@@ -86,6 +86,12 @@ pub enum Trouble {
     /// The ignore file is invalid, for this reason. A [`Report`] lists that file, and not the names that wait for it.
     #[error("{0}. Nothing is uploaded until this file is corrected")]
     IgnoreFile(String),
+    /// It is a git repository that has to wait.
+    #[error("{0}")]
+    Repository(RepositoryWait),
+    /// It is a git repository, and the cluster is below level 5.
+    #[error("a git repository is sent only when the cluster has reached level 5; upgrade all its machines")]
+    NoTransactions,
     /// It has changed during each of several attempts.
     #[error("it keeps changing; close the program that writes it, or --exclude it")]
     Restless,
@@ -130,8 +136,8 @@ pub enum Hold {
 impl Trouble {
     /// Whether a step has failed, or cannot be taken. Any other trouble is a wait.
     pub fn is_failure(&self) -> bool {
-        use Trouble::{Denied, Failed, IgnoreFile, Twin, Unsupported};
-        matches!(self, Unsupported(_) | Twin | Denied(_) | IgnoreFile(_) | Failed(_))
+        use Trouble::{Denied, Failed, IgnoreFile, NoTransactions, Twin, Unsupported};
+        matches!(self, Unsupported(_) | Twin | Denied(_) | IgnoreFile(_) | NoTransactions | Failed(_))
     }
 
     /// Whether it is a symbolic link that is not synced. A run succeeds all the same.
@@ -154,6 +160,38 @@ pub enum Wait {
          uses it, or closed and synced on the laptop that does"
     )]
     InUseThere,
+}
+
+/// What a git repository waits for.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum RepositoryWait {
+    /// This lock is on the disk.
+    #[error(
+        "this git repository is locked, and will be synced when git has finished; if no git is running, delete {0}"
+    )]
+    LockedHere(Name),
+    /// This lock is in the store.
+    #[error(
+        "this git repository is locked in the store, and will be synced when git has finished there; if no git is running \
+         in a mount, delete {0} with `gossamer rm`"
+    )]
+    LockedThere(Name),
+    /// A side is not at rest.
+    #[error("this git repository keeps changing {}, and will be synced after two quiet seconds", describe_side(*.0))]
+    Busy(Side),
+    /// This name in it is not synced.
+    #[error("this git repository is synced only as a whole, and waits for {0}")]
+    Member(Name),
+    /// A side has only a part of it.
+    #[error("this git repository has no HEAD {}; restore that file, or delete the rest", describe_side(*.0))]
+    Headless(Side),
+}
+
+fn describe_side(side: Side) -> &'static str {
+    match side {
+        Side::Here => "on this computer",
+        Side::There => "in the store",
+    }
 }
 
 /// The state of a pair when there is nothing more to do for now.

@@ -15,6 +15,7 @@
 //! - [`fstab`]: what a machine reports about its mounts; [`certificate`]: files with certificates and keys
 //! - [`neighbour`]: ARP and neighbour discovery; [`shares`]: the setting of that name; [`logon`]: Samba's audit log
 //! - [`volumes`]: Docker's requests to the plugin, and what Compose prints; [`picture`]: what thumbnails are made of
+//! - [`git_index`]: the index of a git repository in a paired folder
 //! - `libfuzzer/`: one program for each target, which only cargo-fuzz builds; the script `run` runs them
 //! - `corpus/`: inputs that once reached new code, and inputs that found a bug
 //!
@@ -46,6 +47,7 @@ pub mod exclude_list;
 pub mod extent;
 pub mod frames;
 pub mod fstab;
+pub mod git_index;
 pub mod header;
 pub mod journal;
 pub mod log;
@@ -78,7 +80,7 @@ pub mod webdav;
 pub type FuzzTarget = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [FuzzTarget; 43] = [
+pub const TARGETS: [FuzzTarget; 44] = [
     ("address", address::run),
     ("apply", apply::run),
     ("backup", backup::run),
@@ -122,6 +124,7 @@ pub const TARGETS: [FuzzTarget; 43] = [
     ("mount_options", mount_options::run),
     ("drives", drives::run),
     ("bundle", bundle::run),
+    ("git_index", git_index::run),
 ];
 
 /// Runs a future to completion.

@@ -76,7 +76,11 @@ pub(crate) fn check_agreement(world: &World, laptop: usize, report: &Report) -> 
     };
     let is_left_out = |name: &str| {
         let path = name.trim_end_matches('/');
-        disk.is_excluded(path) || (cannot_sync(disk, path) && is_listed(path)) || is_half_moved(name)
+        // `history` compares repositories.
+        path.contains("/.git")
+            || disk.is_excluded(path)
+            || (cannot_sync(disk, path) && is_listed(path))
+            || is_half_moved(name)
     };
     // A folder that is on one side only, for the sake of something that is left out.
     let only_holds_left_out = |name: &str| {

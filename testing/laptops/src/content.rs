@@ -17,6 +17,34 @@ pub(crate) enum Content {
     Database(u32),
     /// The write-ahead log that makes a database into the one with this number.
     Log(u32),
+    Git(GitFile),
+}
+
+/// A file in a git repository.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum GitFile {
+    /// `HEAD`, or a lock of git.
+    Plain,
+    /// It names this commit.
+    Reference(u32),
+    /// It has the files of a commit, and the times of a `git status`.
+    Index {
+        commit: u32,
+        refresh: u32,
+    },
+    Object(u32),
+    Pack(u32),
+    /// What an engine has created, by its size and hash.
+    Created(u64, Hash),
+}
+
+impl GitFile {
+    /// The engine parses an index, so that is a real one, with one entry.
+    pub(crate) fn to_bytes(self) -> Vec<u8> {
+        let GitFile::Index { commit, refresh } = self else { return format!("{self:?}").into_bytes() };
+        let (times, id) = (refresh.to_be_bytes().repeat(6), commit.to_be_bytes().repeat(5));
+        [&b"DIRC\0\0\0\x02\0\0\0\x01"[..], &times, &[0; 16], &id, b"\0\x01a\0", &[0; 20]].concat()
+    }
 }
 
 impl Content {
@@ -27,6 +55,9 @@ impl Content {
             Content::Saved(number) if number % 7 == 0 => 2 << 20,
             Content::Half | Content::Saved(_) | Content::Log(_) => 100,
             Content::Database(_) => 4096,
+            Content::Git(GitFile::Created(size, _)) => size,
+            Content::Git(GitFile::Pack(_)) => 2 << 20,
+            Content::Git(file) => file.to_bytes().len() as u64,
         }
     }
 
@@ -37,6 +68,7 @@ impl Content {
             Content::Half | Content::Saved(_) => b"text".to_vec(),
             Content::Database(_) => b"SQLite format 3\0".to_vec(),
             Content::Log(_) => vec![0x37, 0x7f, 0x06, 0x82],
+            Content::Git(file) => file.to_bytes(),
         }
     }
 
@@ -46,6 +78,8 @@ impl Content {
             Content::Half => Hash::of(b"half"),
             Content::Saved(number) | Content::Database(number) => Hash::of(&u64::from(number).to_le_bytes()),
             Content::Log(number) => Hash::of(&number.to_le_bytes()),
+            Content::Git(GitFile::Created(_, hash)) => hash,
+            Content::Git(file) => Hash::of(&file.to_bytes()),
         }
     }
 }
@@ -57,6 +91,7 @@ impl fmt::Display for Content {
             Content::Half => f.write_str("<half>"),
             Content::Saved(number) | Content::Database(number) => write!(f, "<{number}>"),
             Content::Log(number) => write!(f, "<log for {number}>"),
+            Content::Git(file) => write!(f, "<{file:?}>"),
         }
     }
 }

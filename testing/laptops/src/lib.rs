@@ -8,6 +8,7 @@
 //! 3. Without concurrent edits or faults, the folder of who edits is left alone, so no conflict copy appears (`run`).
 //! 4. A seed repeats exactly: [`Outcome::trace`] is the same.
 //! 5. A refused move or a missing disk deletes nothing, and no other accident spreads (`accidents`).
+//! 6. A git repository is whole whenever it is not locked, keeps every commit, and is not changed by reading (`history`).
 //!
 //! # What it does not guarantee
 //! - That the real folder and store keep the contracts of their traits. Tests with real processes check that.
@@ -17,6 +18,7 @@ mod agreement;
 mod content;
 mod disk;
 mod faults;
+mod history;
 mod laptop;
 mod ledger;
 mod run;

@@ -14,9 +14,10 @@ use crate::accidents::Accident;
 use crate::agreement::check_agreement;
 use crate::content::Content;
 use crate::faults::{Fault, Nemesis};
+use crate::history::{check_converged, check_whole};
 use crate::laptop::Laptop;
 use crate::setup::{LAPTOPS, Scenario};
-use crate::users::{DatabaseUser, LocalUser, RemoteUser};
+use crate::users::{DatabaseUser, GitUser, LocalUser, RemoteUser};
 use crate::world::{Seat, World};
 
 const ACTS: u32 = 60;
@@ -63,7 +64,7 @@ impl Run {
             Laptop::new(Seat { world: world.clone(), laptop }, mode)
         };
         let laptops = (0..LAPTOPS.len()).map(build_laptop).collect();
-        let may_stop = world.borrow().setup.scenario == Scenario::Faults;
+        let may_stop = matches!(world.borrow().setup.scenario, Scenario::Faults | Scenario::Repositories);
         Run { world: world.clone(), laptops, nemesis: Nemesis::default(), may_stop }
     }
 
@@ -85,6 +86,9 @@ impl Run {
             self.heal()?;
         } else if scenario == Scenario::Accidents {
             (0..ACCIDENTS).try_for_each(|number| Accident::play(&mut self, number))?;
+        } else if scenario == Scenario::Repositories {
+            self.share_repository()?;
+            self.heal()?;
         } else {
             (0..ACTS).try_for_each(|_| self.disturb())?;
             self.heal()?;
@@ -148,6 +152,55 @@ impl Run {
         Ok(())
     }
 
+    fn share_repository(&mut self) -> Result<(), Violation> {
+        const FAULTS: [Fault; 8] = [
+            Fault::Kill,
+            Fault::PowerCut,
+            Fault::PowerCutInCommit,
+            Fault::Offline,
+            Fault::FlakyNetwork,
+            Fault::FlakyDisk,
+            Fault::FeedGap,
+            Fault::LostEvents,
+        ];
+        let faults = [(); 2].map(|()| FAULTS[self.draw_below(FAULTS.len())]);
+        let reader = self.draw_below(LAPTOPS.len());
+        self.world().history.reader = Some(reader);
+        let mut users: Vec<GitUser> = (0..LAPTOPS.len()).map(Some).chain([None]).map(GitUser::new).collect();
+        for _ in 0..ACTS {
+            let (laptop, fault) = (self.draw_below(LAPTOPS.len()), faults[self.draw_below(2)]);
+            if self.world().one_in(4) {
+                self.nemesis.strike(fault, &mut self.laptops[laptop]);
+            }
+            let user = if self.world().one_in(8) { LAPTOPS.len() } else { self.draw_below(LAPTOPS.len()) };
+            users[user].act(&mut self.world());
+            while users[user].is_busy() && !self.world().one_in(12) {
+                users[user].act(&mut self.world());
+            }
+            self.apply_late_transactions(4);
+            for _ in 0..=self.draw_below(3) {
+                self.let_engines_work()?;
+            }
+        }
+        for user in &mut users {
+            while user.is_busy() {
+                user.act(&mut self.world());
+            }
+        }
+        self.apply_late_transactions(1);
+        Ok(())
+    }
+
+    fn apply_late_transactions(&self, odds: u32) {
+        let world = &mut *self.world();
+        while world.one_in(odds)
+            && let Some(transaction) = world.cluster.late_transactions.pop()
+        {
+            let applied = transaction.apply(&mut world.cluster);
+            world.log("FAULT", format_args!("a late transaction arrives: {applied:?}"));
+        }
+    }
+
     fn disturb(&mut self) -> Result<(), Violation> {
         let laptop = self.draw_below(LAPTOPS.len());
         let faults = self.world().setup.faults.clone();
@@ -203,7 +256,11 @@ impl Run {
         let ready: Vec<usize> = (0..LAPTOPS.len()).filter(is_ready).collect();
         let Some(at) = self.world().pick(&ready) else { return Ok(false) };
         self.world().pass_time(Duration::from_millis(1));
+        let changes_before = self.count_changes();
         let polled = self.laptops[at].poll();
+        if self.count_changes() != changes_before {
+            [Some(at), None].into_iter().try_for_each(|place| check_whole(&self.world.borrow(), place))?;
+        }
         if self.world().disks[at].base.is_power_cut_due() {
             self.nemesis.strike(Fault::PowerCut, &mut self.laptops[at]);
         }
@@ -285,6 +342,7 @@ impl Run {
         if let Some(lost) = world.ledger.find_lost(&world.list_visible_contents()) {
             return Err(Violation::Lost(lost.to_string()));
         }
+        check_converged(&world)?;
         self.laptops
             .iter()
             .try_for_each(|laptop| check_agreement(&world, laptop.seat.laptop, &laptop.read_report()))

@@ -29,6 +29,8 @@ pub(crate) enum Scenario {
     Databases,
     /// Users do what they do not mean, and engines are killed.
     Accidents,
+    /// Laptops and a mount work in one git repository, and things fail.
+    Repositories,
 }
 
 #[derive(Debug)]
@@ -52,6 +54,7 @@ impl Setup {
             1 if seed.is_multiple_of(2) => Scenario::Databases,
             1 => Scenario::Races,
             2 if seed.is_multiple_of(2) => Scenario::Accidents,
+            2 => Scenario::Repositories,
             _ => Scenario::Faults,
         };
         let fault_count = if scenario == Scenario::Faults { random.random_range(1..=6) } else { 0 };

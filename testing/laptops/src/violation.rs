@@ -21,6 +21,9 @@ pub enum Violation {
     /// Invariant 3.
     #[error("although no two users changed the same file at once and nothing failed, {0}")]
     Meddled(String),
+    /// Invariant 6.
+    #[error("a git repository is damaged: {0}")]
+    Repository(String),
     /// Content from the middle of a mount's save is in a laptop's folder.
     #[error("half a file has reached {0}")]
     HalfFile(String),

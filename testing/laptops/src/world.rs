@@ -15,6 +15,7 @@ use rand::{RngExt, SeedableRng};
 
 use crate::content::Content;
 use crate::disk::Disk;
+use crate::history::History;
 use crate::ledger::Ledger;
 use crate::setup::{LAPTOPS, Setup};
 use crate::store::Cluster;
@@ -25,6 +26,7 @@ pub(crate) struct World {
     pub(crate) disks: Vec<Disk>,
     pub(crate) cluster: Cluster,
     pub(crate) ledger: Ledger,
+    pub(crate) history: History,
     pub(crate) trace: Vec<String>,
     /// For each laptop, the path of its engine's last call. Users like to strike there.
     pub(crate) busy_paths: [String; LAPTOPS.len()],
@@ -45,6 +47,7 @@ impl World {
             random,
             cluster: Cluster::default(),
             ledger: Ledger::default(),
+            history: History::default(),
             busy_paths: Default::default(),
             now: Duration::ZERO,
             waiting: Vec::new(),

@@ -17,12 +17,13 @@ fn choose_seeds() -> Range<u64> {
     range.filter(|range| !range.is_empty()).expect("GOSSAMER_SEEDS is a range such as 0..200")
 }
 
-/// The content that breaks invariant 1 or 5.
+/// The content that breaks invariant 1, 5 or 6.
 fn find_victim(violation: &Violation) -> Option<&str> {
     match violation {
-        Violation::Lost(content) | Violation::Removed(content) | Violation::Displaced(content) => {
-            Some(content)
-        }
+        Violation::Lost(content)
+        | Violation::Removed(content)
+        | Violation::Displaced(content)
+        | Violation::Repository(content) => Some(content),
         _ => None,
     }
 }
@@ -70,7 +71,7 @@ fn a_seed_repeats_exactly() {
     }
 }
 
-/// Only invariants 1 and 5 count, and only in a seed that passes without the bug.
+/// Only invariants 1, 5 and 6 count, and only in a seed that passes without the bug.
 #[test]
 fn known_bugs_lose_content() {
     let finds = |seed: u64, bug: KnownBug| {

@@ -7,6 +7,7 @@
 //! - `service`: a watch in the background
 
 mod desktop;
+mod merge;
 mod meter;
 mod pause;
 mod reporter;

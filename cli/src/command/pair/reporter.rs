@@ -19,6 +19,7 @@ use gossamer_world::small_file::Durability;
 use tokio::sync::mpsc;
 
 use super::desktop;
+use super::merge::explain_merge;
 use super::meter::Meter;
 use super::status::{explain_held, judge};
 use super::summary::Summary;
@@ -206,9 +207,11 @@ impl<'a> Reporter<'a> {
         self.status.borrow_mut().notices.remove(action.name.as_str());
         if let Verb::Conflict { copy } = &action.verb {
             self.has_made_conflicts.set(true);
+            let merge = explain_merge(self.state.root(), copy.as_str());
+            let merge = merge.map(|sentence| format!(". {sentence}")).unwrap_or_default();
             self.meter.suspend(|| {
                 tell!(
-                    "gossamer: conflict: {} was changed on both sides; the version from here is now {copy}",
+                    "gossamer: conflict: {} was changed on both sides; the version from here is now {copy}{merge}",
                     action.name
                 )
             });

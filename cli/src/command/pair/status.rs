@@ -8,6 +8,7 @@ use gossamer_pair::state::{Pairing, StateFolder};
 use serde::Serialize;
 
 use super::trash::TrashUsage;
+use super::merge::explain_merge;
 use crate::args::Common;
 use crate::failure::{FAILED, Failure, USAGE};
 use crate::show::{self, size};
@@ -102,9 +103,14 @@ fn describe(state: &StateFolder, pairing: &Pairing, status: &Status, is_running:
     );
     let unsynced: Vec<String> =
         remains.unsynced.iter().map(|left| format!("{}: {}", left.name, left.why)).collect();
+    let explain = |copy: &String| match explain_merge(state.root(), copy) {
+        Some(merge) => format!("{copy} is a git repository. {merge}"),
+        None => copy.clone(),
+    };
+    let conflicts: Vec<String> = remains.conflicts.iter().map(explain).collect();
     let lists = [
         ("excluded:", &pairing.exclude),
-        ("conflict copies:", &remains.conflicts),
+        ("conflict copies:", &conflicts),
         ("not synced:", &unsynced),
     ];
     let lists = lists.into_iter().map(|(heading, names)| (heading.to_owned(), &names[..]));

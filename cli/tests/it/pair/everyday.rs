@@ -189,9 +189,7 @@ fn real_programs() {
         "for n in 1 2 3; do echo $n >file; {git} add .; {git} commit -qm $n; done; {git} gc -q; {git} checkout -q HEAD~"
     );
     anna.sh(&format!("git init -q docs/repo; cd docs/repo; {work}")).ok();
-    // The many loose objects that `gc` has deleted may be held.
-    anna.pair("--yes").ok();
-    ben.pair("--yes").ok();
+    anna.pair("").ok();
     anna.await_same(&ben);
     assert_eq!(
         ben.sh("cd docs/repo; git fsck --no-progress; git rev-list --all --count; cat file").ok().text(),

@@ -29,12 +29,16 @@ pub(super) fn found(hosts: &Hosts) -> (Clients<'_>, Laptop<'_>, Laptop<'_>) {
         fs::set_permissions(file, Permissions::from_mode(0o755)).unwrap();
     }
     let admin = hosts.found("h1", "lab");
-    admin.wait_level("h1", gossamer_proto::level::OLDEST_SERVED);
-    let [anna, ben] = ["h2", "h3"].map(|host| Laptop { hosts, host, token: admin.token.clone() });
+    admin.wait_level("h1", gossamer_proto::level::TRANSACTIONS);
+    let [anna, ben] = ["h2", "h3"].map(|host| Laptop::new(hosts, host, admin.token.clone()));
     (admin, anna, ben)
 }
 
-impl Laptop<'_> {
+impl<'a> Laptop<'a> {
+    pub(super) fn new(hosts: &'a Hosts, host: &'static str, token: String) -> Self {
+        Laptop { hosts, host, token }
+    }
+
     pub(super) fn home(&self) -> PathBuf {
         self.hosts.path(self.host).join("home")
     }

@@ -4,6 +4,7 @@
 //! - `laptop`: what its user types and sees
 //! - `daily`: links, ignoring, the trash, pauses, notifications and `git clean`
 //! - `databases`: SQLite, and what undo leaves out
+//! - `repositories`: git; `workshop`: git and SQLite under faults, for the long runs
 //! - `everyday`: edits, conflicts and real programs; `faults`: what must delete nothing; `service`: the watch in the background
 
 mod daily;
@@ -11,4 +12,6 @@ mod databases;
 mod everyday;
 mod faults;
 mod laptop;
+mod repositories;
 mod service;
+mod workshop;

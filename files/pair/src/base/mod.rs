@@ -8,6 +8,7 @@
 //! - That it is up to date. After a kill it lacks the last batches, whose names then differ from it on both sides.
 
 mod columns;
+mod repositories;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -20,6 +21,7 @@ use redb::{
 };
 
 use self::columns::{BIRTH, FORMAT, HEADER, MARKS, ROWS, TRASH};
+pub(crate) use self::repositories::Notes;
 use crate::plan::{Agreed, Mark, MarkChange};
 use crate::{Identity, Marker, Name, Stamp};
 

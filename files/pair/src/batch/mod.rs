@@ -12,6 +12,7 @@ mod log;
 mod outbound;
 mod place;
 mod rejected;
+mod repository;
 mod trash;
 
 use futures_util::future::join;
@@ -23,6 +24,7 @@ use self::inbound::Inbound;
 use self::log::Log;
 pub(crate) use self::log::{CHANGED, Failure};
 use self::outbound::Outbound;
+pub(crate) use self::repository::run_job as run_repository_job;
 use self::trash::Trash;
 pub(crate) use self::trash::{Review, prepare_state_folder};
 use crate::known_bug::{self, KnownBug};

@@ -13,10 +13,13 @@ use crate::conflict::format_day;
 use crate::known_bug::{self, KnownBug};
 use crate::plan::{Content, Fact};
 use crate::trash::{Label, read_day, trash_folder};
+use crate::sets::git;
 use crate::{Folder, FolderError, Found, Hash, Name, STATE_FOLDER, Side, Stamp, Verb};
 
 /// Files stay for 30 whole days after the one on which they came.
 const KEPT_SECONDS: i64 = 31 * 24 * 60 * 60;
+/// A download whose name begins like this outlasts its run. See `repository/download.rs`.
+pub(super) const OLDER_COPY: &str = "older-";
 /// How many places in the trash are tried for one file.
 const MAX_ATTEMPTS: u32 = 4;
 
@@ -32,7 +35,9 @@ pub(crate) async fn prepare_state_folder(folder: &impl Folder) -> Result<(), Fol
             folder.make_folder(name).await?;
         }
     }
-    for (name, _) in folder.list(&downloads).await? {
+    for (name, _) in
+        folder.list(&downloads).await?.into_iter().filter(|(name, _)| !name.leaf().starts_with(OLDER_COPY))
+    {
         // One that cannot be removed is in nobody's way.
         let _ = folder.remove(&name).await;
     }
@@ -129,14 +134,15 @@ impl<S: Sides> Trash<'_, S> {
         is_intact
     }
 
-    /// If the folder of the original cannot be made, the copy goes to the top.
+    /// If the folder of the original cannot be made, or is in a git repository, the copy goes to the top.
     async fn give_back(&self, trashed: &Name, original: &Name, hash: Hash) -> Result<(), FolderError> {
         if self.guard.check_marker().await.is_err() {
             return Err(FolderError::Missing);
         }
         let parent = Name::of_valid(original.parent());
         let has_parent = parent.is_top()
-            || self.make_folders(original.ancestors()).await.is_ok()
+            || git::find_repository(original).is_none()
+                && self.make_folders(original.ancestors()).await.is_ok()
                 && self.guard.folder().look(&parent).await == Ok(Found::Folder);
         if has_parent && self.keep_as_copy(trashed, original, hash).await.is_ok() {
             return Ok(());

@@ -18,7 +18,7 @@ const MAX_LARGE_BATCHES: usize = 4;
 /// What is known of a job before it ends.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Ticket {
-    /// `None` for a review of the trash.
+    /// `None` for a review of the trash, and for the job of a repository.
     lane: Option<Lane>,
     load: Load,
     names: u64,
@@ -27,6 +27,8 @@ pub(super) struct Ticket {
 
 impl Ticket {
     pub(super) const REVIEW: Ticket = Ticket { lane: None, load: Load::Idle, names: 0, bytes: 0 };
+
+    pub(super) const REPOSITORY: Ticket = Ticket { lane: None, load: Load::Exploring, names: 1, bytes: 0 };
 
     pub(super) fn of(lane: Lane, tasks: &[Task]) -> Ticket {
         let explores = lane == Lane::Small || tasks.iter().any(|task| matches!(task.step, Step::Hash(_)));

@@ -20,7 +20,7 @@ const MAX_SESSIONS: u32 = 16;
 /// How long a run lasts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mode {
-    /// Until all that it found at its start is done. It never sleeps.
+    /// Until all that it found at its start is done. It sleeps only for a few seconds, while a git repository comes to rest.
     Once,
     /// Until it is dropped or stopped. It follows the changes of both sides.
     Watch,

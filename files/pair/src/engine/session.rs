@@ -20,6 +20,7 @@ use super::jobs::{Jobs, Ticket};
 use super::ledger::Ledger;
 use super::listing::{Listing, follow_change, list_store};
 use super::walk::Walk;
+use crate::base::Notes;
 use crate::batch::{self, Guard, Halt, Review, Sides};
 use crate::known_bug::{self, KnownBug};
 use crate::plan::{Fact, Here, Lane, Load, Planner, Step, Task, There, find_ignore_file};
@@ -92,7 +93,8 @@ impl<'a, S: Sides> Session<'a, S> {
             return Err(if engine.folder.marker().await? == marker { error.into() } else { Stop::Unmounted });
         }
         let mode = if purpose == Purpose::Sync(Mode::Watch) { Mode::Watch } else { Mode::Once };
-        let planner = ledger.load_planner(&engine.folder, mode)?;
+        let mut planner = ledger.load_planner(&engine.folder, mode)?;
+        planner.repositories.load(Notes::read_all(&engine.base)?);
         let (is_restored, jobs) = (join.is_some() || !is_continued, Jobs::default());
         Ok(Session {
             guard,
@@ -156,6 +158,8 @@ impl<'a, S: Sides> Session<'a, S> {
                     |context| if self.jobs.poll_finished(context) { Poll::Ready(()) } else { Poll::Pending },
                 )
                 .await;
+            } else if let Some(due) = self.planner.repositories.next_deadline() {
+                self.guard.clock().sleep(due.saturating_sub(self.now())).await;
             }
         }
     }
@@ -289,7 +293,7 @@ impl<'a, S: Sides> Session<'a, S> {
         let held = holds(&self.planner);
         self.planner.plan(self.jobs.load(), now);
         self.has_news |= held != holds(&self.planner);
-        self.save()?;
+        self.start_repository_jobs()?;
         let queued = self.planner.count_left();
         for lane in [Lane::Small, Lane::Large] {
             while self.jobs.has_room(lane) {
@@ -309,7 +313,25 @@ impl<'a, S: Sides> Session<'a, S> {
             (self.on_event)(Event::Progress { names_left, bytes_left });
         }
         // If the queues have emptied without a batch that explores, no outcome will bring the next turn.
-        Ok(self.planner.can_advance() || left != queued && load != Load::Exploring)
+        Ok(self.planner.can_advance() || self.feed.is_none() || left != queued && load != Load::Exploring)
+    }
+
+    /// Also saves the base. A job may rely on its repository's journal.
+    fn start_repository_jobs(&mut self) -> Result<(), Stop> {
+        let is_preview = self.purpose == Purpose::Preview;
+        let turn = self.planner.plan_repositories(self.now(), self.guard.clock().now(), is_preview);
+        self.save()?;
+        let notes = self.planner.repositories.take_unsaved();
+        if !is_preview {
+            Notes::save_all(self.ledger.base, &notes)?;
+        }
+        self.has_news |= turn.has_news;
+        self.feed.take_if(|_| turn.wants_listing);
+        for job in turn.jobs {
+            let job = batch::run_repository_job(self.guard.clone(), job);
+            self.jobs.start(Ticket::REPOSITORY, Vec::new(), Box::pin(job));
+        }
+        Ok(())
     }
 
     fn start_batch(&mut self, lane: Lane, mut tasks: Vec<Task>) {

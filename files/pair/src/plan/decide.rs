@@ -7,6 +7,7 @@
 
 use super::marks::Mark;
 use super::open_editors;
+use super::repository;
 use super::row::{Agreed, Content, Here, Local, Row, Synced, There};
 use super::task::{Displaced, Fate, Step};
 use super::tree::Tree;
@@ -23,6 +24,7 @@ pub(super) fn decide_step(tree: &Tree, name: &Name) -> Step {
             yield_to_folder(tree, name, &row, open_editors::keep_replaced(tree, name, &row, step))
         }
     };
+    let step = repository::adapt_step(tree, name, &row, step);
     if matches!(step, Step::Rest | Step::Wait | Step::Stat { .. }) || !is_blocked(tree, name, &step) {
         step
     } else {

@@ -4,8 +4,6 @@
 //! - Once held, they stay held until the user decides or the files are back, however many files are added meanwhile.
 //! - If one vanished folder is the cause, only that is held. Other deletions go on, unless they are most of what is left.
 //! - A file whose content the other side has under another name does not count: it was renamed.
-//! - Nor do the files of a git repository that keeps its `HEAD`. `git gc` removes most of them, and a reference that was held back would
-//!   hide the newer commits in `packed-refs`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
@@ -212,8 +210,7 @@ impl Deletions {
     /// Counts the waiting files whose content the other side has under no name. Each name there makes up for only one of them.
     fn count_lost(&self, tree: &Tree, side: Side) -> u64 {
         let mut lost: BTreeMap<Hash, u64> = BTreeMap::new();
-        let names = self.waiting.keys().filter(|name| !self.is_in_kept_repository(name));
-        let names = names.filter(|name| find_new_name(tree, name, side).is_none());
+        let names = self.waiting.keys().filter(|name| find_new_name(tree, name, side).is_none());
         for synced in names.filter_map(|name| tree.row(name.as_str()).synced()) {
             *lost.entry(synced.content.hash).or_default() += 1;
         }
@@ -227,12 +224,6 @@ impl Deletions {
             }
         }
         lost.values().sum()
-    }
-
-    fn is_in_kept_repository(&self, name: &Name) -> bool {
-        let mut repositories =
-            name.ancestors().filter(|folder| *folder == ".git/" || folder.ends_with("/.git/"));
-        repositories.next().is_some_and(|folder| !self.waiting.contains_key(format!("{folder}HEAD").as_str()))
     }
 
     /// Permits all that wait, and returns them.

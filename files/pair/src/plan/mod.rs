@@ -18,6 +18,7 @@ mod old_files;
 mod open_editors;
 mod planner;
 mod renames;
+pub(crate) mod repository;
 mod row;
 mod slot;
 mod task;

@@ -18,6 +18,7 @@ use super::row::{Here, Local, Row, Synced, There};
 use super::task::{Displaced, Fate, Source, Step, Task};
 use super::tree::Tree;
 use crate::known_bug::{self, KnownBug};
+use crate::sets::git;
 use crate::{Condition, Name, Record};
 
 /// How many files with the same content are considered.
@@ -46,7 +47,7 @@ impl MovedEdits {
         step: &Step,
         has_waited: bool,
     ) -> Option<Detour> {
-        if known_bug::is_back(KnownBug::EditStranded) {
+        if git::find_repository(name).is_some() || known_bug::is_back(KnownBug::EditStranded) {
             return None;
         }
         let row = tree.row(name.as_str());
@@ -100,7 +101,9 @@ impl MovedEdits {
 }
 
 fn is_in_other_folder(name: &Name, other: &Name) -> bool {
-    name != other && name.leaf() == other.leaf()
+    // The files of a git repository move only together.
+    let are_free = [name, other].into_iter().all(|name| git::find_repository(name).is_none());
+    name != other && name.leaf() == other.leaf() && are_free
 }
 
 /// In how many parts two names end alike.

@@ -24,6 +24,7 @@ use super::row::{Here, Local, Row, nanos};
 use super::task::{Displaced, Fate, Step};
 use super::tree::Tree;
 use crate::known_bug::{self, KnownBug};
+use crate::sets::git;
 use crate::{Name, Order, Stamp};
 
 /// This many rewritten files are a restore. In a small pair, so are two or more that make up most of it.
@@ -70,6 +71,7 @@ pub(super) fn note_change(tree: &mut Tree, name: &Name, old: &Row, new: &Row) {
         && old.here != new.here
         && is_rewritten(new, stamp)
         && !is_renamed(tree, name, stamp)
+        && git::find_repository(name).is_none()
     {
         let names = tree.rewritten.0.entry(stamp.changed_ns / PERIOD_NS).or_default();
         if names.len() < RESTORE_FILES {

@@ -9,12 +9,13 @@ use super::last_copy_guard::{LastCopyGuard, Precaution};
 use super::marks::Mark;
 use super::old_files::{OldFiles, Verdict};
 use super::renames::Renames;
+use super::repository::{Context, Repositories, Turn};
 use super::row::{Agreed, Here, There};
 use super::task::{Fact, Step, StepError, Task};
 use super::tree::Tree;
 use super::work_queue::{Lane, WorkQueue};
 use super::{half_moves, mount_points, open_editors};
-use crate::{Hold, Mode, Name, Order, Report, Side, Trouble, sets};
+use crate::{Hold, Mode, Modified, Name, Order, Report, Side, Trouble, sets};
 
 const SIDES: [Side; 2] = [Side::Here, Side::There];
 /// A batch pays for two flushes and a commit, and is repeated after a kill.
@@ -39,6 +40,7 @@ pub(crate) struct Planner {
     renames: Renames,
     last_copy_guard: LastCopyGuard,
     old_files: OldFiles,
+    pub(crate) repositories: Repositories,
     mode: Mode,
     /// Paths on the disk that have to be looked at.
     pub(crate) touched: BTreeSet<Name>,
@@ -64,6 +66,7 @@ impl Planner {
             renames,
             last_copy_guard: LastCopyGuard::default(),
             old_files: OldFiles::default(),
+            repositories: Repositories::default(),
             mode,
             touched,
             files_at_listing: None,
@@ -89,6 +92,7 @@ impl Planner {
         self.tree.drop_stale_marks();
         self.files_at_listing = Some(self.tree.files).filter(|files| *files > 0);
         self.has_explored = false;
+        self.repositories.refresh();
     }
 
     /// Notes that the store has got or lost a name that cannot be synced.
@@ -185,7 +189,22 @@ impl Planner {
 
     fn sort_changes(&mut self, now: Duration) {
         let files = self.files_at_listing.unwrap_or(self.tree.files);
+        self.repositories.note_changes(&self.tree, &mut self.work_queue.unsorted);
         self.work_queue.sort_changes(&mut self.tree, files, now);
+    }
+
+    /// Takes the git repositories a step further. It follows [`Planner::plan`].
+    pub(crate) fn plan_repositories(
+        &mut self,
+        now: Duration,
+        wall_clock: Modified,
+        is_preview: bool,
+    ) -> Turn {
+        let Planner { tree, work_queue, touched, mode, .. } = self;
+        let (mode, is_due, wants_listing) = (*mode, false, false);
+        let context =
+            Context { tree, work_queue, touched, mode, is_preview, now, wall_clock, is_due, wants_listing };
+        self.repositories.take_turn(context)
     }
 
     /// Claims the next tasks of a lane. There may be none.
@@ -246,6 +265,10 @@ impl Planner {
 
     /// There is none if the name has to wait, or is planned anew.
     fn make_task(&mut self, name: Name, step: Step, now: Duration) -> Option<Task> {
+        if sets::git::find_repository(&name).is_some() {
+            // Its repository guards it.
+            return self.renames.make_task(&self.tree, &self.work_queue, name, step, now);
+        }
         let deleted_side = step.side().filter(|_| step.is_deletion());
         let hold = match self.old_files.check_step(&self.tree, &name, &step, now) {
             Some(Verdict::Wait) => return None,
@@ -325,6 +348,7 @@ impl Planner {
             }
             Fact::Did(action) => open_editors::take_action(&mut self.tree, &action),
             Fact::InTrash(..) | Fact::LeftTrash(_) => {}
+            Fact::Repository(name, ending) => self.repositories.note_ending(name, ending),
         }
     }
 
@@ -344,6 +368,7 @@ impl Planner {
         !is_waiting
             && !self.can_advance()
             && self.order.is_none()
+            && self.repositories.is_settled()
             && self.work_queue.small.is_empty()
             && self.work_queue.large.is_empty()
     }
@@ -355,6 +380,7 @@ impl Planner {
             .into_iter()
             .chain([self.renames.next_deadline(now), self.work_queue.troubles.next_deadline()])
             .chain([self.old_files.next_deadline(now)])
+            .chain([self.repositories.next_deadline()])
             .flatten()
             .min()
     }
@@ -368,12 +394,12 @@ impl Planner {
     }
 
     pub(crate) fn report(&self) -> Report {
-        Report {
+        self.repositories.complete_report(Report {
             files: self.tree.files,
             conflicts: self.tree.conflicts.iter().cloned().collect(),
             unsynced: self.work_queue.troubles.list(),
             held_here: self.work_queue.deletions(Side::Here).list_held(),
             held_there: self.work_queue.deletions(Side::There).list_held(),
-        }
+        })
     }
 }

@@ -10,6 +10,7 @@ use std::time::Duration;
 use super::contents::Fingerprint;
 use super::decide::decide_step;
 use super::moved_edits::{Detour, MovedEdits};
+use super::repository;
 use super::row::{Here, Local, Row};
 use super::task::{Source, Step, Task};
 use super::tree::Tree;
@@ -175,6 +176,7 @@ impl Search<'_> {
         fits: impl Fn(&Row) -> bool,
     ) -> Option<Source> {
         let candidates = self.work_queue.deletions(side).contents.find(fingerprint);
+        let candidates = candidates.filter(|name| !repository::is_deleted_by_job(name));
         let source = self.pick(candidates, hash, fits)?;
         let step = decide_step(self.tree, &source.name);
         (step.is_deletion() && step.side() == Some(side)).then_some(Source { is_leaving: true, ..source })

@@ -1,5 +1,6 @@
 //! What the planner asks of a batch, and what a batch tells the planner.
 
+use super::repository::Ending;
 use super::row::{Agreed, Content, Here, Local, Synced, There};
 use crate::{Action, Attributes, Condition, Hash, LocalFile, Name, Record, Side, Stamp, Trouble, Verb};
 
@@ -125,6 +126,8 @@ pub(crate) enum Fact {
     InTrash(Name, Option<Stamp>),
     LeftTrash(Name),
     Did(Action),
+    /// The job of this repository has ended.
+    Repository(Name, Ending),
 }
 
 /// Why a step was not finished.

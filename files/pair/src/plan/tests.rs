@@ -364,21 +364,3 @@ fn only_a_vanished_folder_is_held() {
         assert_eq!(trial.read_side(Side::There), files(build().chain(loose(stored))));
     }
 }
-
-/// `git gc` removes most files of a repository, and the reference whose successor is in `packed-refs`.
-#[test]
-fn git_may_pack_its_repository() {
-    let named = |paths: Vec<String>| files(paths.into_iter().zip(1..));
-    let kept = || ["app/text", "app/.git/HEAD"].map(str::to_owned).to_vec();
-    let loose = (0..40).map(|number| format!("app/.git/objects/{number}"));
-    let all = named(kept().into_iter().chain(loose).chain(["app/.git/refs/heads/main".to_owned()]).collect());
-    for (left, held) in [(named(kept()), 0), (named(kept()[..1].to_vec()), 42)] {
-        for (here, there) in [(&left, &all), (&all, &left)] {
-            let mut trial = begin(Mode::Once, &all, here, there);
-            trial.run(&mut SmallRng::seed_from_u64(0), 0);
-            let report = trial.planner.report();
-            assert_eq!(report.held_here.len() + report.held_there.len(), held);
-            assert_eq!(trial.read_side(Side::Here) == trial.read_side(Side::There), held == 0);
-        }
-    }
-}

@@ -12,6 +12,7 @@ use super::contents::{Contents, Fingerprint};
 use super::half_moves::NewNames;
 use super::marks::{Mark, Marks};
 use super::old_files::{self, Rewritten};
+use super::repository::Gate;
 use super::row::{Agreed, Here, Row, There};
 use super::slot::{Slot, unpack_same};
 use crate::{Name, Record, conflict};
@@ -48,6 +49,8 @@ pub(crate) struct Tree {
     pub(super) rewritten: Rewritten,
     /// The names that the running walk has left out.
     pub(crate) skipped: Vec<Name>,
+    /// Of the git repositories that have one.
+    pub(super) gates: BTreeMap<Name, Gate>,
     /// The feed has passed this log entry.
     followed: u64,
     walk: u32,
@@ -67,6 +70,27 @@ impl Tree {
     fn slots_within<'a>(&'a self, folder: &'a str) -> impl Iterator<Item = (&'a Name, &'a Slot)> {
         let from_folder = self.slots.range::<str, _>((Bound::Included(folder), Bound::Unbounded));
         from_folder.take_while(move |(name, _)| name.as_str().starts_with(folder))
+    }
+
+    /// What a folder holds directly, including the folders that have no row of their own. It costs nothing for what these hold.
+    pub(super) fn list_children(&self, folder: &Name) -> impl Iterator<Item = Name> {
+        let (folder, mut start) = (folder.clone(), Bound::Excluded(folder.to_string()));
+        std::iter::from_fn(move || {
+            let (next, _) =
+                self.slots.range::<str, _>((start.as_ref().map(String::as_str), Bound::Unbounded)).next()?;
+            let Some((part, _)) = next.as_str().strip_prefix(folder.as_str())?.split_once('/') else {
+                start = Bound::Excluded(next.to_string());
+                return Some(next.clone());
+            };
+            // '0' follows '/'.
+            start = Bound::Included(format!("{folder}{part}0"));
+            Some(Name::of_valid(&format!("{folder}{part}/")))
+        })
+    }
+
+    /// The rows have all changes in the store up to this log entry.
+    pub(super) fn followed(&self) -> u64 {
+        self.followed
     }
 
     pub(super) fn has(&self, name: &str) -> bool {

@@ -45,6 +45,7 @@ impl RetryTable {
             Trouble::Unsupported(_) | Trouble::Twin | Trouble::Denied(_) | Trouble::SideFile => None,
             Trouble::Held(_) | Trouble::IgnoreFile(_) => None,
             Trouble::Unfinished | Trouble::Database { .. } => Some(WAIT_PAUSE),
+            Trouble::Repository(_) | Trouble::NoTransactions => Some(WAIT_PAUSE),
             Trouble::Restless | Trouble::Failed(_) => {
                 let failures = self.failures.entry(name.clone()).or_default();
                 let earlier = if trouble == Trouble::Restless {

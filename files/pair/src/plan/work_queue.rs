@@ -7,6 +7,7 @@ use std::time::Duration;
 use super::decide::decide_step;
 use super::deletions::Deletions;
 use super::open_editors::{self, Sign};
+use super::repository;
 use super::task::Step;
 use super::tree::Tree;
 use super::troubles::RetryTable;
@@ -171,9 +172,15 @@ impl WorkQueue {
             (_, Some(side)) if !self.deletions(side).is_permitted(name) => {
                 self.deletions_mut(side).insert(name, tree.row(name.as_str()).synced(), files, now);
             }
+            (_, Some(_)) if repository::is_deleted_by_job(name) => {}
             (step, _) if step.bytes() > SMALL_BYTES => self.large.insert(name, step.bytes()),
             (step, _) => self.small.insert(name, step.bytes()),
         }
+    }
+
+    /// Whether a name in this folder waits for a batch.
+    pub(super) fn has_queued_within(&self, folder: &str) -> bool {
+        self.small.within(folder).chain(self.large.within(folder)).next().is_some()
     }
 
     /// Takes out a name that a batch claims.

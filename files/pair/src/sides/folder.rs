@@ -84,6 +84,15 @@ pub enum Touched {
     Everything,
 }
 
+/// How [`Folder::duplicate`] treats a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Duplicate {
+    /// The new one has its own content.
+    Copy,
+    /// It is a hard link, if the disk has these.
+    Link,
+}
+
 /// Why a call to the disk has failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FolderError {
@@ -160,13 +169,32 @@ pub trait Folder {
     /// Copies the content of a file to a new one among the downloads. The engine checks the copy's hash.
     async fn copy(&self, from: &Name, to: &Name) -> Result<(), FolderError>;
 
+    /// Renames a file onto another one, in one step. Only the state of a git repository is replaced like this.
+    async fn replace(&self, from: &Name, to: &Name) -> Result<(), FolderError>;
+
+    /// Like [`Folder::rename`], for a folder.
+    async fn rename_folder(&self, from: &Name, to: &Name) -> Result<(), FolderError>;
+
+    /// Makes a new file, or a new empty folder, with the permissions of an existing one.
+    async fn duplicate(&self, from: &Name, to: &Name, how: Duplicate) -> Result<(), FolderError>;
+
+    /// Makes a small new file in the state folder.
+    async fn create(&self, name: &Name, content: &[u8]) -> Result<(), FolderError>;
+
+    /// Reads a file into memory, up to this size.
+    async fn read(&self, name: &Name, max_bytes: u64) -> Result<Vec<u8>, FolderError>;
+
+    /// A stamp that changes when a name in this folder comes or goes. `None` if there is no such stamp, or no such folder.
+    async fn stamp_folder(&self, name: &Name) -> Result<Option<Stamp>, FolderError>;
+
     /// Sets the modification time and the executable bit of a file, as far as the disk keeps them.
     async fn set_attributes(&self, name: &Name, attributes: Attributes) -> Result<(), FolderError>;
 
     /// Makes one folder. Fails with [`FolderError::Occupied`] if anything is there.
     async fn make_folder(&self, name: &Name) -> Result<(), FolderError>;
 
-    /// Removes an empty folder if `name` ends with a slash, and otherwise a file. The engine removes files only within the state folder.
+    /// Removes an empty folder if `name` ends with a slash, and otherwise a file. The engine removes files only within the state folder,
+    /// and from the state of a git repository.
     async fn remove(&self, name: &Name) -> Result<(), FolderError>;
 
     /// Makes these names durable as they are now: their content, and their presence or absence in the folders above them. It is called

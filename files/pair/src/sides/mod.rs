@@ -8,5 +8,9 @@ mod folder;
 mod store;
 
 pub use self::clock::Clock;
-pub use self::folder::{Folder, FolderError, Found, LocalFile, Marker, Room, Skip, Skipped, Stamp, Touched};
-pub use self::store::{Change, Download, Feed, Identity, Record, Store, StoreError, Upload};
+pub use self::folder::{
+    Duplicate, Folder, FolderError, Found, LocalFile, Marker, Room, Skip, Skipped, Stamp, Touched,
+};
+pub use self::store::{
+    Change, Download, Feed, Identity, Part, Record, Store, StoreError, Transacted, Upload,
+};

@@ -66,6 +66,39 @@ pub struct Download<File> {
     pub replaces: Option<File>,
 }
 
+/// A change or a condition in a transaction. Each name is in at most one of them.
+#[derive(Debug)]
+#[allow(missing_docs, reason = "the fields are the arguments of the single calls")]
+pub enum Part<File> {
+    /// As [`Store::put`]. The file is known to have this hash under its stamp.
+    Put { name: Name, upload: Upload<File>, hash: Hash, condition: Condition },
+    /// Writes the record of a folder.
+    PutFolder { name: Name, folder: File, condition: Condition },
+    /// As [`Store::delete`].
+    Delete { name: Name, version: u64 },
+    /// A condition on a name that stays as it is.
+    Require { name: Name, condition: Condition },
+    /// Every record in the folder is named by another part, or its name begins with one of the exceptions.
+    RequireNoOthers { folder: Name, except: Vec<Name> },
+}
+
+/// The answer to a transaction.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Transacted {
+    /// All parts were applied.
+    Applied {
+        /// The version of every record that it has written.
+        version: u64,
+    },
+    /// Nothing was done, because a condition was not met.
+    Refuted {
+        /// The name that was not as expected, unless it is no valid one.
+        name: Option<Name>,
+    },
+    /// Nothing was done, because the cluster has no transactions yet.
+    Unavailable,
+}
+
 /// Why a call to the store has failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StoreError {
@@ -102,6 +135,8 @@ pub trait Store {
     type File;
     /// See [`Store::list`].
     type Feed: Feed;
+    /// How many deletions a transaction takes beside the state of a repository.
+    const MAX_DELETIONS: usize;
 
     /// Asks the cluster, never a cache. It is called once or twice for each batch, so it should be one round trip.
     async fn identity(&self) -> Result<Identity, StoreError>;
@@ -158,6 +193,9 @@ pub trait Store {
 
     /// Deletes a file, or the record of a folder, if it has this version.
     async fn delete(&self, name: &Name, version: u64) -> Result<(), StoreError>;
+
+    /// Applies all parts at one index, or none. If they are all conditions, it needs only the right to read.
+    async fn transact(&self, parts: Vec<Part<Self::File>>) -> Result<Transacted, StoreError>;
 
     /// Fetches some small files or one large one, with a result for each, in order. Success means that the wanted version was **current**
     /// at some moment of the call, that it was not [unfinished](Record::is_unfinished), and that the bytes have its hash. Another

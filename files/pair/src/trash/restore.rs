@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use super::{TrashedFile, list_trash};
 use crate::conflict::{format_day, mark_name};
-use crate::ignore::find_git_folder;
+use crate::sets::git::find_repository;
 use crate::{Folder, FolderError, Found, Modified, Name};
 
 /// How many names are tried for a file whose own is taken.
@@ -78,7 +78,7 @@ pub async fn restore_files(
 }
 
 async fn is_in_repository(folder: &impl Folder, name: &Name) -> bool {
-    let Some(git) = find_git_folder(name) else { return false };
+    let Some(git) = find_repository(name) else { return false };
     folder.look(&Name::of_valid(&format!("{git}HEAD"))).await != Ok(Found::Absent)
 }
 

@@ -23,4 +23,4 @@ pub use self::mistakes::{Mistake, check_pattern};
 pub use self::mode::Mode;
 pub use self::own::{Own, UserFolders, is_data_folder};
 pub(crate) use self::upload::put_over;
-pub use self::upload::{Upload, put_within_mode};
+pub use self::upload::{Upload, describe_within_mode, put_within_mode};

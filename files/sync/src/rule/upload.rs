@@ -3,7 +3,9 @@
 //! # What it does not guarantee
 //! - A key that may not read cannot keep the owner, the extended attributes or a stricter mode of the private file that it replaces.
 
-use gossamer_client::{Client, Condition, Kind, Progress, PutError, PutOptions, Source, StatError, Stored};
+use gossamer_client::{
+    AskError, Client, Condition, Kind, Progress, PutError, PutOptions, Source, StatError, Stored,
+};
 use gossamer_proto::mount::{FOLDER, REGULAR, TYPE_BITS};
 use gossamer_proto::name::is_folder;
 use gossamer_proto::v1::{FileRecord, Posix};
@@ -28,15 +30,29 @@ pub async fn put_within_mode(
     source: impl Source,
     progress: &dyn Progress,
 ) -> Result<Stored, PutError> {
-    let mut replaced = None;
-    if upload.mode.is_private() && upload.options.condition != Some(Condition::IfAbsent) {
-        replaced = match Box::pin(client.stat_object(upload.name)).await {
-            Ok(object) => Some(object.into_record()),
-            Err(StatError::Ask(error)) if error.kind() != Kind::Refused => return Err(PutError::Ask(error)),
-            Err(_) => None,
-        };
-    }
+    let replaced = find_replaced(client, upload).await.map_err(PutError::Ask)?;
     put_over(client, upload, replaced, source, progress).await
+}
+
+/// The metadata that [`put_within_mode`] would send, for a put in a transaction. `None` if a plain put will do.
+pub async fn describe_within_mode(
+    client: &Client,
+    upload: Upload<'_>,
+) -> Result<Option<FileRecord>, AskError> {
+    let kind = if is_folder(upload.name) { FOLDER } else { REGULAR };
+    Ok(describe_private(kind, upload.mode, find_replaced(client, upload).await?.unwrap_or_default()))
+}
+
+/// It matters only for a private file.
+async fn find_replaced(client: &Client, upload: Upload<'_>) -> Result<Option<FileRecord>, AskError> {
+    if !upload.mode.is_private() || upload.options.condition == Some(Condition::IfAbsent) {
+        return Ok(None);
+    }
+    match Box::pin(client.stat_object(upload.name)).await {
+        Ok(object) => Ok(Some(object.into_record())),
+        Err(StatError::Ask(error)) if error.kind() != Kind::Refused => Err(error),
+        Err(_) => Ok(None),
+    }
 }
 
 /// The same for a caller that knows the record that is replaced.

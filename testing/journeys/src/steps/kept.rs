@@ -8,7 +8,7 @@ use super::beside::{KeepBoth, MakeFolder};
 use super::files::{Move, Put, Remove};
 use super::hard_links::{MakeHardLink, SaveLinked};
 use super::inboxes::{GuestUpload, OpenInbox};
-use super::laptop::OnLaptop;
+use super::laptop::{BRANCH, OnLaptop};
 use super::quotas::AtQuota;
 use super::rollback::{Course, RollBack};
 use super::sharing::{Link, MoveWithRights};
@@ -30,6 +30,7 @@ pub(crate) fn list_journeys() -> Vec<Steps> {
         copy_beside_linked_file(),
         fill_inbox(),
         carry_laptop(),
+        commit_on_laptop(),
         fill_quota(),
     ]
 }
@@ -189,6 +190,20 @@ fn carry_laptop() -> Steps {
         on_laptop(OnLaptop::Save("home/docs/b", Content::of_size(40))),
         Rc::new(Restore),
         on_laptop(OnLaptop::GiveBack("home/docs/b", Content::of_size(40))),
+    ]
+}
+
+/// The state of a git repository is stored in one step, after its objects. A commit in a mount and a rollback reach the laptop.
+fn commit_on_laptop() -> Steps {
+    vec![
+        Rc::new(OnLaptop::Commit("home/code/.git/objects/pack/pack-1.pack", Content::of_size(40))),
+        Rc::new(Mark { label: Label(1), kind: MomentKind::Snapshot }),
+        put(Via::Mount, "home/code/.git/objects/pack/pack-2.pack", 70_000),
+        put(Via::Mount, BRANCH, 41),
+        Rc::new(OnLaptop::Sync),
+        Rc::new(OnLaptop::Commit("home/code/.git/objects/pack/pack-3.pack", Content::of_size(42))),
+        Rc::new(RollBack { folder: HOME, to: Label(1), course: Course::Command, way_back: Label(2) }),
+        Rc::new(OnLaptop::Sync),
     ]
 }
 

@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 
 use gossamer_pair::{
-    Attributes, Folder, FolderError, Found, Hash, LocalFile, Marker, Name, STATE_FOLDER, Skip, Skipped,
-    Touched,
+    Attributes, Duplicate, Folder, FolderError, Found, Hash, LocalFile, Marker, Name, STATE_FOLDER, Skip,
+    Skipped, Stamp, Touched,
 };
 use rand::seq::SliceRandom;
 
 use super::paths::{is_state, is_trash_of, is_within, parent};
 use super::{Disk, FileId, Mount, Node};
+use crate::content::{Content, GitFile};
 use crate::world::Seat;
 
 pub(crate) struct LocalFolder(pub(crate) Seat);
@@ -252,6 +253,55 @@ impl Folder for LocalFolder {
             Ok(Shown((), content.to_string()))
         };
         self.call(&format!("copy {from:?} to"), to.as_path(), Err(FolderError::Missing), copy).await.map(drop)
+    }
+
+    async fn replace(&self, from: &Name, to: &Name) -> Result<(), FolderError> {
+        let replace = |disk: &mut Disk| {
+            let content = disk.volume.file(find_file(disk, from.as_path())?).content;
+            find_file(disk, to.as_path())?;
+            disk.rename(from.as_path(), to.as_path());
+            count_change(disk, &[to.as_path()]);
+            Ok(Shown((), content.to_string()))
+        };
+        self.call(&format!("put {from:?} over"), to.as_path(), Err(FolderError::Missing), replace)
+            .await
+            .map(drop)
+    }
+
+    async fn rename_folder(&self, from: &Name, to: &Name) -> Result<(), FolderError> {
+        self.rename(from, to).await
+    }
+
+    /// The model has no hard links.
+    async fn duplicate(&self, from: &Name, to: &Name, _: Duplicate) -> Result<(), FolderError> {
+        if from.is_folder() { self.make_folder(to).await } else { self.copy(from, to).await }
+    }
+
+    async fn create(&self, name: &Name, content: &[u8]) -> Result<(), FolderError> {
+        let create = |disk: &mut Disk| {
+            let id = disk.create(name.as_path())?;
+            disk.write(id, Content::Git(GitFile::Created(content.len() as u64, Hash::of(content))));
+            Ok(())
+        };
+        self.call("create", name.as_path(), Err(FolderError::Missing), create).await
+    }
+
+    /// Only files of git are read whole, and their start is all of them.
+    async fn read(&self, name: &Name, _: u64) -> Result<Vec<u8>, FolderError> {
+        self.read_start(name).await
+    }
+
+    /// A hash of the names takes the place of the times.
+    async fn stamp_folder(&self, name: &Name) -> Result<Option<Stamp>, FolderError> {
+        let stamp = |disk: &mut Disk| {
+            let hash = Hash::of(format!("{:?}", disk.volume.list_within(name.as_path())).as_bytes());
+            let inode = hash.as_bytes().first_chunk().copied().map_or(0, u64::from_le_bytes);
+            Ok(Shown(
+                Some(Stamp { inode, size: 0, modified: gossamer_pair::Modified::of_ms(0), changed_ns: 0 }),
+                String::new(),
+            ))
+        };
+        Ok(self.call("stamp", name.as_path(), Ok(Shown(None, String::new())), stamp).await?.0)
     }
 
     async fn set_attributes(&self, name: &Name, attributes: Attributes) -> Result<(), FolderError> {

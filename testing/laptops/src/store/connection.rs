@@ -1,10 +1,12 @@
 //! The modelled cluster as the engine's [`Store`]. The world goes on while a request travels, and again while its answer does.
 
-use gossamer_pair::{Attributes, Condition, Download, Identity, Name, Record, Store, StoreError, Upload};
+use gossamer_pair::{
+    Attributes, Condition, Download, Identity, Name, Part, Record, Store, StoreError, Transacted, Upload,
+};
 use rand::RngExt;
 
 use super::feed::Changes;
-use super::{Stored, Write};
+use super::{Stored, Transaction, Write};
 use crate::content::Content;
 use crate::disk::paths::is_within;
 use crate::disk::{Mount, find_file};
@@ -120,6 +122,7 @@ fn build_put(name: &Name, condition: Condition, content: Content, attributes: At
 impl Store for Connection {
     type File = Name;
     type Feed = Changes;
+    const MAX_DELETIONS: usize = 2;
 
     async fn identity(&self) -> Result<Identity, StoreError> {
         self.call("identity", "", |world| {
@@ -229,6 +232,48 @@ impl Store for Connection {
         self.call(&format!("delete v{version} of"), name.as_str(), |world| self.submit(world, write))
             .await
             .map(drop)
+    }
+
+    async fn transact(&self, parts: Vec<Part<Name>>) -> Result<Transacted, StoreError> {
+        let mut transaction = Transaction::default();
+        for part in parts {
+            let (name, condition, write) = match part {
+                Part::Put { name, upload, condition, .. } => {
+                    (name, condition, Some(Some((self.read_upload(&upload).await?, upload.attributes))))
+                }
+                Part::PutFolder { name, condition, .. } => {
+                    (name, condition, Some(Some((Content::Empty, self.0.enter().cluster.stamp_attributes()))))
+                }
+                Part::Delete { name, version } => (name, Condition::IfVersion(version), Some(None)),
+                Part::Require { name, condition } => (name, condition, None),
+                Part::RequireNoOthers { folder, except } => {
+                    transaction.closed.push((folder, except));
+                    continue;
+                }
+            };
+            transaction.writes.extend(write.map(|file| (name.clone(), file)));
+            transaction.conditions.push((name, condition));
+        }
+        let written: Vec<_> =
+            transaction.writes.iter().map(|(name, file)| (name, file.map(|file| file.0))).collect();
+        self.call(&format!("transact {written:?}"), "", |world| {
+            world.history.has_reader_stored |=
+                !written.is_empty() && world.history.reader == Some(self.0.laptop);
+            let loses_answer = world.cluster.access[self.0.laptop].is_flaky && world.one_in(3);
+            if loses_answer && world.random.random() {
+                world.cluster.late_transactions.push(transaction.clone());
+                return Err(StoreError::Uncertain("not applied so far".into()));
+            }
+            let applied = transaction.apply(&mut world.cluster);
+            world.wake_all();
+            let shown = format!("{applied:?}");
+            if loses_answer {
+                Err(StoreError::Uncertain(format!("in truth {shown}")))
+            } else {
+                Ok((applied, shown))
+            }
+        })
+        .await
     }
 
     async fn fetch(&self, downloads: Vec<Download<Name>>) -> Vec<Result<(), StoreError>> {

@@ -3,6 +3,7 @@
 
 mod connection;
 mod feed;
+mod transaction;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,6 +11,7 @@ use std::time::Duration;
 use gossamer_pair::{Attributes, Change, Condition, Modified, Record, StoreError};
 
 pub(crate) use self::connection::Connection;
+use self::transaction::Transaction;
 use crate::content::Content;
 use crate::disk::paths::is_within;
 use crate::setup::LAPTOPS;
@@ -78,6 +80,7 @@ pub(crate) struct Cluster {
     pub(crate) access: [Access; LAPTOPS.len()],
     /// Writes whose senders have given up, and which may still be applied.
     pub(crate) late_writes: Vec<Write>,
+    pub(crate) late_transactions: Vec<Transaction>,
     pub(crate) index: u64,
     pub(crate) now: Duration,
     /// With the time of each.

@@ -11,6 +11,7 @@ mod changes;
 mod ignore_file;
 mod links;
 mod room;
+mod duplicate;
 mod scanner;
 mod skipped;
 mod spelling;
@@ -36,10 +37,10 @@ use self::changes::Changes;
 pub(super) use self::links::make_link;
 use self::scanner::Scanner;
 use self::successors::Successors;
-use crate::ignore::{IgnoreRules, find_git_folder};
+use crate::ignore::IgnoreRules;
 use crate::link::hash_link;
 use crate::{
-    Attributes, Folder, FolderError, Found, Hash, Marker, Name, Room, Skip, Skipped, Stamp, Touched, Trouble,
+    Attributes, Duplicate, Folder, FolderError, Found, Hash, Marker, Name, Room, Skip, Skipped, Stamp, Touched, Trouble,
 };
 
 /// Up to this many names are flushed one by one. The whole file system may have much more to write, for other programs.
@@ -244,6 +245,40 @@ impl Folder for DiskFolder {
         Ok(())
     }
 
+    async fn replace(&self, from: &Name, to: &Name) -> Result<(), FolderError> {
+        Ok(fs::rename(self.reach_file(from)?, self.reach_file(to)?)?)
+    }
+
+    async fn rename_folder(&self, from: &Name, to: &Name) -> Result<(), FolderError> {
+        let (from, to) = (self.scanner.reach(from)?, self.scanner.reach(to)?);
+        duplicate::rename_folder(&from, &to)?;
+        self.scanner.spellings.note_added(&to);
+        Ok(())
+    }
+
+    async fn duplicate(&self, from: &Name, to: &Name, how: Duplicate) -> Result<(), FolderError> {
+        let (from, to) = (self.scanner.reach(from)?, self.scanner.reach(to)?);
+        Ok(self.blocking.run(move || duplicate::duplicate(&from, &to, how)).await?)
+    }
+
+    async fn create(&self, name: &Name, content: &[u8]) -> Result<(), FolderError> {
+        Ok(io::Write::write_all(&mut File::create_new(self.scanner.reach(name)?)?, content)?)
+    }
+
+    async fn read(&self, name: &Name, max_bytes: u64) -> Result<Vec<u8>, FolderError> {
+        let path = self.reach_file(name)?;
+        let read = move || {
+            let mut content = Vec::new();
+            File::open(path)?.take(max_bytes).read_to_end(&mut content).map(|_| content)
+        };
+        Ok(self.blocking.run(read).await?)
+    }
+
+    async fn stamp_folder(&self, name: &Name) -> Result<Option<Stamp>, FolderError> {
+        let stat = self.scanner.reach(name).ok().and_then(|path| Stat::of_path(&path).ok());
+        Ok(stat.filter(|stat| stat.kind == Kind::Folder).map(|stat| convert_stamp(stat.stamp)))
+    }
+
     async fn set_attributes(&self, name: &Name, attributes: Attributes) -> Result<(), FolderError> {
         match self.reach_content(name)? {
             Content::File(path) => Ok(give_attributes(&user_file::open_attributes(&path)?, attributes)?),
@@ -287,15 +322,7 @@ impl Folder for DiskFolder {
 
     async fn touched(&self) -> Touched {
         let Some(changes) = &self.changes else { return std::future::pending().await };
-        let mut touched = changes.next().await;
-        // The system reports nothing from a folder such as `.git/logs/` if a pattern matches it, although it is not ignored.
-        if let Touched::Names(names) = &mut touched
-            && !self.rules.read().patterns.is_empty()
-        {
-            for name in names {
-                *name = find_git_folder(name).map_or_else(|| name.clone(), Name::of_valid);
-            }
-        }
+        let touched = changes.next().await;
         self.scanner.spellings.forget_all();
         touched
     }

@@ -26,7 +26,7 @@ use self::links::Symlinks;
 use self::records::Records;
 use self::refusals::Refusals;
 use self::upload::StampedFile;
-use crate::{Condition, Download, Identity, Name, Record, Store, StoreError, Upload};
+use crate::{Condition, Download, Identity, Name, Part, Record, Store, StoreError, Transacted, Upload};
 
 /// How many files are opened for their uploads at a time. Each takes a thread, in whose cache the allocator keeps hundreds of KiB.
 const MAX_OPENS: usize = 8;
@@ -107,6 +107,8 @@ fn convert_general(kind: Kind, error: impl ToString) -> StoreError {
 impl Store for ClusterStore {
     type File = Option<PathBuf>;
     type Feed = ClusterFeed;
+    /// Even with the longest names, they leave half of a request for the state.
+    const MAX_DELETIONS: usize = 1000;
 
     async fn identity(&self) -> Result<Identity, StoreError> {
         let Link { client, there, records, .. } = &*self.link;
@@ -261,6 +263,10 @@ impl Store for ClusterStore {
             Ok(_) => Ok(()),
             Err(error) => Err(self.link.judge(error.kind(), error).await),
         }
+    }
+
+    async fn transact(&self, _parts: Vec<Part<Self::File>>) -> Result<Transacted, StoreError> {
+        Ok(Transacted::Unavailable)
     }
 
     async fn fetch(&self, downloads: Vec<Download<Self::File>>) -> Vec<Result<(), StoreError>> {

@@ -1,0 +1,320 @@
+//! Takes one repository from its rows to a job: compare, move the objects, wait for rest, survey, act.
+//!
+//! # Invariants
+//! - A state is sent or received only when the side that gets it has all objects of the side that has it.
+//! - Nothing is done while either side has a lock, or before both have been quiet.
+
+use std::collections::BTreeSet;
+use std::rc::Rc;
+use std::time::Duration;
+
+use super::compare::{Comparison, Headless, Verdict};
+use super::job::{KnownFolders, Plan, Survey, Work};
+use super::steps::Presence;
+use super::view::{View, is_unknown_here};
+use super::{Context, Gate};
+use crate::base::Notes;
+use crate::plan::row::Content;
+use crate::sets::git::{self, Role};
+use crate::{Mode, Name, RepositoryWait, Side};
+
+/// A side is at rest when it has not changed for this long. Commands such as `git rebase` hold no lock between their steps.
+const QUIET: Duration = Duration::from_secs(2);
+/// How soon files that were too young are considered again.
+pub(super) const SHORT_PAUSE: Duration = Duration::from_millis(100);
+/// How soon a lock is looked for again.
+const LOCK_PAUSE: Duration = Duration::from_millis(500);
+/// The state waits this long for the transfers of the working files.
+const LONGEST_LAG: Duration = Duration::from_secs(60);
+
+/// What comes next for a repository.
+pub(super) enum Next {
+    /// Nothing, until its rows change.
+    Rest,
+    /// The planner has work to do first.
+    Yield,
+    /// The same, but no longer than this.
+    Lag(Duration),
+    /// The deletions on this side need permission.
+    Consent(Side),
+    Wait(RepositoryWait, Duration),
+    /// Waiting will not help.
+    Stuck(RepositoryWait),
+    /// The rows of the disk were out of date.
+    Surprised,
+    /// The rows of the store are not all of one moment.
+    Refuted,
+    Start(Work),
+}
+
+/// A value, and since when it has been the same.
+#[derive(Default)]
+struct Steady<T> {
+    value: T,
+    since: Duration,
+}
+
+impl<T: PartialEq> Steady<T> {
+    /// Says whether it has changed.
+    fn note(&mut self, value: T, now: Duration) -> bool {
+        let has_changed = value != self.value;
+        if has_changed {
+            *self = Steady { value, since: now };
+        }
+        has_changed
+    }
+
+    fn find_pause(&self, now: Duration) -> Option<Duration> {
+        Some((self.since + QUIET).saturating_sub(now)).filter(|pause| !pause.is_zero())
+    }
+}
+
+/// What is remembered of a repository between two turns.
+#[derive(Default)]
+pub(super) struct Progress {
+    /// At least the names whose sides differ from the base.
+    pub(super) unsettled: BTreeSet<Name>,
+    pub(super) notes: Notes,
+    pub(super) has_unsaved_notes: bool,
+    pub(super) survey: Option<Survey>,
+    /// The version of our last transaction. The rows are complete up to it, even if the feed is behind.
+    pub(super) written: u64,
+    known: Rc<KnownFolders>,
+    /// How many names the disk has lost. Their stamps cannot tell when that was.
+    lost_here: Steady<usize>,
+    /// The last version in the store, and how many names it has lost.
+    state_there: Steady<(u64, usize)>,
+    /// Every transaction writes `HEAD`, and needs no quiet time.
+    is_transacted: bool,
+    lagging_since: Option<Duration>,
+}
+
+impl Progress {
+    /// `may_remove` says whether the deletions on a side are permitted.
+    pub(super) fn advance(
+        &mut self,
+        repository: &Name,
+        context: &mut Context<'_>,
+        may_remove: impl Fn(Side) -> bool,
+    ) -> Next {
+        let mut folders = repository.ancestors().chain([repository.as_str()]);
+        if folders.any(|folder| is_unknown_here(context.tree, &Name::of_valid(folder))) {
+            return Next::Rest;
+        }
+        let view = View::read(context.tree, repository, &self.unsettled);
+        self.note_times(&view, context.now);
+        if let Some(name) = &view.unknown {
+            return Next::Stuck(RepositoryWait::Member(name.clone()));
+        }
+        if view.is_unfinished {
+            return wait_for_store(&view, context);
+        }
+        self.drop_old_digests(&view);
+        let comparison = Comparison { view: &view, notes: &self.notes };
+        let mut undigested = comparison.list_undigested();
+        undigested.retain(|(_, side)| *side == Side::Here || !context.is_preview);
+        if !undigested.is_empty() {
+            return Next::Start(Work::Digest(undigested));
+        }
+        let presence = Presence::read(context.tree, repository.as_str());
+        let verdict = match comparison.decide(context.tree, presence) {
+            Ok(Some(verdict)) => verdict,
+            Ok(None) => {
+                self.set_gate(repository, context, None);
+                self.clear_journal();
+                return Next::Rest;
+            }
+            Err(Headless(side)) => return Next::Wait(RepositoryWait::Headless(side), QUIET),
+        };
+        if let Verdict::Remove(side) = verdict
+            && presence.in_base
+            && !may_remove(side)
+        {
+            return Next::Consent(side);
+        }
+        if let Some(next) = self.move_objects(&view, verdict, presence, context) {
+            return next;
+        }
+        if context.is_preview {
+            return Next::Start(Work::Predict(verdict, Box::new(view)));
+        }
+        self.await_rest(&view, context).unwrap_or_else(|| self.prepare_job(view, verdict, context))
+    }
+
+    pub(super) fn set_gate(&self, repository: &Name, context: &mut Context<'_>, gate: Option<Gate>) -> bool {
+        let former = match gate {
+            Some(gate) => context.tree.gates.insert(repository.clone(), gate),
+            None => context.tree.gates.remove(repository),
+        };
+        if former != gate && gate != Some(Gate::Closed) {
+            self.replan(&mut context.work_queue.unsorted);
+        }
+        former != gate
+    }
+
+    /// Has the names planned anew whose steps depend on the whole repository.
+    pub(super) fn replan(&self, unsorted: &mut BTreeSet<Name>) {
+        let folders: BTreeSet<&str> = self.unsettled.iter().flat_map(Name::ancestors).collect();
+        unsorted.extend(folders.into_iter().map(Name::of_valid).chain(self.unsettled.iter().cloned()));
+    }
+
+    pub(super) fn is_moving_objects(&self, context: &Context<'_>) -> bool {
+        let is_object = |name: &&Name| {
+            !name.is_folder() && git::locate(name).is_some_and(|(_, role)| role == Role::Object)
+        };
+        self.unsettled.iter().filter(is_object).any(|name| context.has_work_within(name.as_str()))
+    }
+
+    pub(super) fn clear_journal(&mut self) {
+        self.has_unsaved_notes |= !self.notes.journal.is_empty();
+        self.notes.journal.clear();
+    }
+
+    fn note_times(&mut self, view: &View, now: Duration) {
+        let known = || view.files.iter().filter(|member| member.base.is_some());
+        let lost_here = known().filter(|member| member.here.is_none()).count();
+        let lost_there = known().filter(|member| member.there.is_none()).count();
+        self.lost_here.note(lost_here + view.objects.pruned_here.len(), now);
+        let (former_version, version) = (self.state_there.value.0, view.find_last_version());
+        let lost_there = lost_there + view.objects.pruned_there.len();
+        let is_growing = version != former_version || lost_there > self.state_there.value.1;
+        if self.state_there.note((version, lost_there), now) && is_growing {
+            let head = view.find_head().and_then(|head| head.there);
+            self.is_transacted =
+                version != former_version && head.is_some_and(|head| head.version == version);
+        }
+    }
+
+    fn drop_old_digests(&mut self, view: &View) {
+        let in_rows = view
+            .files
+            .iter()
+            .flat_map(|member| [member.hash_in_base(), member.hash_here(), member.hash_there()]);
+        let needed: BTreeSet<_> =
+            in_rows.chain(self.notes.journal.iter().map(|(_, hash)| *hash)).flatten().collect();
+        // The notes on a repository that is gone leave the base.
+        self.has_unsaved_notes |= needed.is_empty() && !self.notes.digests.is_empty();
+        self.notes.digests.retain(|hash, _| needed.contains(hash));
+    }
+
+    /// A side that keeps its state keeps its objects: what the other side has deleted of them counts as new.
+    fn move_objects(
+        &self,
+        view: &View,
+        verdict: Verdict,
+        presence: Presence,
+        context: &mut Context<'_>,
+    ) -> Option<Next> {
+        let (objects, files) = (&view.objects, view.files.iter().filter(|member| member.base.is_some()));
+        let (revived, missing): (Vec<&Name>, _) = match verdict {
+            Verdict::Send => {
+                let files = files.filter(|member| !presence.there && member.there.is_none());
+                let pruned = objects.pruned_there.iter().map(|(name, _)| name);
+                (pruned.chain(files.map(|member| &member.name)).collect(), objects.new_here.first())
+            }
+            Verdict::Receive | Verdict::Conflict => {
+                let files = files.filter(|member| !presence.here && member.here.is_none());
+                let pruned = objects.pruned_here.iter().map(|(name, _)| name);
+                (pruned.chain(files.map(|member| &member.name)).collect(), objects.new_there.first())
+            }
+            Verdict::Remove(_) => (Vec::new(), None),
+        };
+        revived.iter().for_each(|name| context.tree.set_base(name, None));
+        let gate = (verdict == Verdict::Send).then_some(Gate::Uploading);
+        if self.set_gate(&view.repository, context, gate) || !revived.is_empty() {
+            return Some(Next::Yield);
+        }
+        let cause = RepositoryWait::Member(missing?.clone());
+        let has_failed = context.work_queue.troubles.has(missing?);
+        Some(if has_failed { Next::Stuck(cause) } else { Next::Wait(cause, LOCK_PAUSE) })
+    }
+
+    /// `None` if both sides are at rest.
+    fn await_rest(&mut self, view: &View, context: &mut Context<'_>) -> Option<Next> {
+        let now = context.now;
+        if view.lock_there.is_some() {
+            return Some(wait_for_store(view, context));
+        }
+        let racy = || {
+            let here = view.files.iter().filter_map(|member| Some((&member.name, member.here?)));
+            here.filter(|(_, (_, content))| content.is_racy)
+        };
+        let is_young =
+            racy().any(|(_, (file, content))| Content::read(content.hash, file, context.wall_clock).is_racy);
+        let loss_pause = self.lost_here.find_pause(now).filter(|_| self.lost_here.value > 0);
+        if let Some(pause) = loss_pause.or_else(|| is_young.then_some(SHORT_PAUSE)) {
+            return Some(Next::Wait(RepositoryWait::Busy(Side::Here), pause));
+        }
+        if racy().next().is_some() {
+            context.touched.extend(racy().map(|(name, _)| name.clone()));
+            return Some(Next::Yield);
+        }
+        let has_news_there = self.state_there.value.1 > 0
+            || view.files.iter().any(|member| member.hash_there() != member.hash_in_base());
+        if let Some(pause) =
+            self.state_there.find_pause(now).filter(|_| has_news_there && !self.is_transacted)
+        {
+            return Some(Next::Wait(RepositoryWait::Busy(Side::There), pause));
+        }
+        if view.find_last_version() > context.tree.followed().max(self.written) {
+            return Some(Next::Refuted);
+        }
+        if !context.has_work_within(view.repository.parent()) {
+            self.lagging_since = None;
+            return None;
+        }
+        let lag = (*self.lagging_since.get_or_insert(now) + LONGEST_LAG).saturating_sub(now);
+        (!lag.is_zero()).then_some(Next::Lag(lag))
+    }
+
+    fn prepare_job(&mut self, view: View, verdict: Verdict, context: &mut Context<'_>) -> Next {
+        let Some(mut survey) = self.survey.take() else {
+            return Next::Start(Work::Survey(self.known.clone()));
+        };
+        if let Some(lock) = survey.locks.difference(&survey.own_locks).next() {
+            return Next::Wait(RepositoryWait::LockedHere(lock.clone()), LOCK_PAUSE);
+        }
+        let surprises = survey.list_surprises(context.tree);
+        if !surprises.is_empty() {
+            context.touched.extend(surprises);
+            return Next::Surprised;
+        }
+        Rc::make_mut(&mut self.known).extend(std::mem::take(&mut survey.settled));
+        let differing = view.files.iter().filter(|member| member.differs());
+        let journal: Vec<_> = match verdict {
+            Verdict::Receive | Verdict::Remove(Side::Here) => differing
+                .chain(view.find_head())
+                .map(|member| (member.name.clone(), member.hash_there()))
+                .collect(),
+            Verdict::Send | Verdict::Conflict | Verdict::Remove(Side::There) => Vec::new(),
+        };
+        self.has_unsaved_notes |= !journal.is_empty();
+        self.notes.journal.extend(journal);
+        self.set_gate(&view.repository, context, Some(Gate::Closed));
+        let surplus = list_surplus(&view, verdict, context);
+        Next::Start(Work::Act(Box::new(Plan { verdict, view, survey, known: self.known.clone(), surplus })))
+    }
+}
+
+/// A single run hears of no change, so it lists the store again.
+fn wait_for_store(view: &View, context: &mut Context<'_>) -> Next {
+    context.wants_listing |= context.mode == Mode::Once && context.is_due;
+    let cause =
+        view.lock_there.clone().map_or(RepositoryWait::Busy(Side::There), RepositoryWait::LockedThere);
+    Next::Wait(cause, QUIET)
+}
+
+fn list_surplus(view: &View, verdict: Verdict, context: &Context<'_>) -> Vec<(Name, u64)> {
+    match verdict {
+        Verdict::Send => view.objects.pruned_here.clone(),
+        Verdict::Remove(Side::There) => {
+            let files = view.files.iter().map(|member| &member.name);
+            let state: BTreeSet<&Name> =
+                files.chain(view.folders.iter().map(|folder| &folder.name)).collect();
+            let others =
+                context.tree.within(view.repository.as_str()).filter(|(name, _)| !state.contains(name));
+            others.filter_map(|(name, row)| Some((name.clone(), row.record()?.version))).collect()
+        }
+        Verdict::Receive | Verdict::Conflict | Verdict::Remove(Side::Here) => Vec::new(),
+    }
+}
