@@ -7,8 +7,8 @@ use gossamer_pair::state::status::{Remains, Status};
 use gossamer_pair::state::{Pairing, StateFolder};
 use serde::Serialize;
 
-use super::trash::TrashUsage;
 use super::merge::explain_merge;
+use super::trash::TrashUsage;
 use crate::args::Common;
 use crate::failure::{FAILED, Failure, USAGE};
 use crate::show::{self, size};
@@ -108,11 +108,8 @@ fn describe(state: &StateFolder, pairing: &Pairing, status: &Status, is_running:
         None => copy.clone(),
     };
     let conflicts: Vec<String> = remains.conflicts.iter().map(explain).collect();
-    let lists = [
-        ("excluded:", &pairing.exclude),
-        ("conflict copies:", &conflicts),
-        ("not synced:", &unsynced),
-    ];
+    let lists =
+        [("excluded:", &pairing.exclude), ("conflict copies:", &conflicts), ("not synced:", &unsynced)];
     let lists = lists.into_iter().map(|(heading, names)| (heading.to_owned(), &names[..]));
     for (heading, names) in lists.chain(explain_held(remains, state)).filter(|(_, names)| !names.is_empty()) {
         lines.push(heading);

@@ -12,8 +12,8 @@ use super::{Guard, Sides};
 use crate::conflict::format_day;
 use crate::known_bug::{self, KnownBug};
 use crate::plan::{Content, Fact};
-use crate::trash::{Label, read_day, trash_folder};
 use crate::sets::git;
+use crate::trash::{Label, read_day, trash_folder};
 use crate::{Folder, FolderError, Found, Hash, Name, STATE_FOLDER, Side, Stamp, Verb};
 
 /// Files stay for 30 whole days after the one on which they came.

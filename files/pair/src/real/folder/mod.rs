@@ -8,10 +8,10 @@
 //! - A folder that is replaced by a link between that look and the call is followed.
 
 mod changes;
+mod duplicate;
 mod ignore_file;
 mod links;
 mod room;
-mod duplicate;
 mod scanner;
 mod skipped;
 mod spelling;
@@ -40,7 +40,8 @@ use self::successors::Successors;
 use crate::ignore::IgnoreRules;
 use crate::link::hash_link;
 use crate::{
-    Attributes, Duplicate, Folder, FolderError, Found, Hash, Marker, Name, Room, Skip, Skipped, Stamp, Touched, Trouble,
+    Attributes, Duplicate, Folder, FolderError, Found, Hash, Marker, Name, Room, Skip, Skipped, Stamp,
+    Touched, Trouble,
 };
 
 /// Up to this many names are flushed one by one. The whole file system may have much more to write, for other programs.

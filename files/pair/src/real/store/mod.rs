@@ -5,6 +5,7 @@ mod feed;
 mod links;
 mod records;
 mod refusals;
+mod transaction;
 mod upload;
 
 use std::path::{Path, PathBuf};
@@ -25,6 +26,7 @@ use self::feed::ClusterFeed;
 use self::links::Symlinks;
 use self::records::Records;
 use self::refusals::Refusals;
+use self::transaction::Request;
 use self::upload::StampedFile;
 use crate::{Condition, Download, Identity, Name, Part, Record, Store, StoreError, Transacted, Upload};
 
@@ -265,8 +267,8 @@ impl Store for ClusterStore {
         }
     }
 
-    async fn transact(&self, _parts: Vec<Part<Self::File>>) -> Result<Transacted, StoreError> {
-        Ok(Transacted::Unavailable)
+    async fn transact(&self, parts: Vec<Part<Self::File>>) -> Result<Transacted, StoreError> {
+        Box::pin(Request::new(&self.link).commit(parts)).await
     }
 
     async fn fetch(&self, downloads: Vec<Download<Self::File>>) -> Vec<Result<(), StoreError>> {
