@@ -130,10 +130,14 @@ fn beside_a_mount_and_locks() {
     let Some(hosts) = start_hosts() else { return };
     let (_admin, anna, ben) = found(&hosts);
     work(&anna, "code", "git init -q -b main --template=; commit one; git branch a");
+    anna.sync();
+    ben.sync();
     anna.watch();
     ben.watch();
     let await_log = |laptop: &Laptop<'_>, wanted: &str| {
-        wait(wanted, || (read_log(laptop, "code") == wanted).then_some(()));
+        let read = "[ -e .git/HEAD.lock ] || git log --format=%s | sort | xargs";
+        wait(wanted, || (work(laptop, "code", read).trim() == wanted).then_some(()));
+        assert_eq!(read_log(laptop, "code"), wanted);
     };
     let await_wait = |words: &str| {
         wait(words, || anna.status()["unsynced"][0]["why"].as_str().and_then(|why| why.find(words)));
@@ -145,8 +149,9 @@ fn beside_a_mount_and_locks() {
         .ok()
     };
     in_mount("git fsck; commit mounted; git branch -m a a/b");
+    let branches = || work(&anna, "code", "git branch --format='%(refname:short)'");
+    wait("the renamed branch", || (branches() == "a/b\nmain\n").then_some(()));
     await_log(&anna, "mounted one");
-    assert_eq!(work(&anna, "code", "git branch --format='%(refname:short)'"), "a/b\nmain\n");
 
     in_mount("touch .git/HEAD.lock");
     work(&anna, "code", "commit two; touch .git/index.lock");
@@ -202,7 +207,8 @@ fn after_the_last_release() {
 
     hosts.end("h1");
     hosts.up("h1", &[]);
-    wait("level 5", || anna.pair("--json").json().pop().filter(|summary| summary["unsynced"] == json!([])));
+    wait("level 5", || (anna.sh("gossamer config set level now").code == 0).then_some(()));
+    wait("the commit", || anna.pair("--json").json().pop().filter(|summary| summary["unsynced"] == json!([])));
     assert_eq!((&ben.sync()["conflicts"], read_log(&ben, "code")), (&json!([]), "one two".into()));
     let names = |laptop: &Laptop<'_>| laptop.tree().into_keys().collect::<BTreeSet<_>>();
     assert_eq!(names(&anna), names(&ben));
