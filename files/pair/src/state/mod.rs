@@ -251,7 +251,7 @@ impl StateFolder {
         self.remove(BASE_FILE)
     }
 
-    /// Removes all but the trash, and returns that if it has files.
+    /// Removes all but the trash and the rejected files, and returns the trash if it has files.
     pub fn end(&self, lock: Lock) -> Result<Option<PathBuf>, Error> {
         [
             BASE_FILE,
@@ -270,8 +270,10 @@ impl StateFolder {
         if !remove_if_bare(&trash) {
             return Ok(Some(trash));
         }
-        self.remove(".gitignore")?;
-        remove_if_bare(&self.dir);
+        if remove_if_bare(&self.path("rejected")) {
+            self.remove(".gitignore")?;
+            remove_if_bare(&self.dir);
+        }
         Ok(None)
     }
 }
