@@ -113,6 +113,12 @@ pub enum Hold {
         /// The new name.
         to: String,
     },
+    /// It may have been moved with its folder, and edited.
+    #[error("it was in one folder with {file}, whose move is not synced, and stays until that is")]
+    MovedWith {
+        /// The former name of a file whose new name is known.
+        file: Name,
+    },
     /// Another disk was mounted on this folder, and is not any more.
     #[error(
         "the disk that was mounted here is missing; mount it, or let --refetch fetch its files, or let --yes delete \

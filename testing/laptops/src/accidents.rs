@@ -158,6 +158,7 @@ impl Accident<'_> {
         let from = if self.run.world().one_in(2) { self.folder.clone() } else { self.path("a") };
         let mut to = format!("{} moved", self.folder);
         let mut waiting = self.victim;
+        let mut kept = before.clone();
         match self.run.draw_below(4) {
             0 => self.run.world().cluster.access[self.victim].read_only = Some(to.clone()),
             1 => self.run.world().cluster.access[self.victim].full = Some(to.clone()),
@@ -165,9 +166,15 @@ impl Accident<'_> {
         }
         self.log(format_args!("{to:?} is refused"));
         self.rename(self.victim, &from, &to);
+        if from == self.folder && !to.ends_with(':') && self.run.world().one_in(2) {
+            let edit = self.save(self.victim, &format!("{to}/d/b"));
+            self.run.world().ledger.note_renamed(edit);
+            kept.insert(self.path("d/b"), edit);
+        }
         self.stumble()?;
         self.give_order(Order::Delete)?;
-        self.check_kept(&before, &[0, 1, 2])?;
+        let others: Vec<usize> = (0..LAPTOPS.len()).filter(|laptop| *laptop != self.victim).collect();
+        self.check_kept(&before, &others)?;
         self.check_listed(waiting, |hold| matches!(hold, Hold::MovedHere { .. } | Hold::MovedThere { .. }))?;
         if to.ends_with(':') || self.run.world().one_in(2) {
             self.rename(self.victim, &to, &from);
@@ -177,7 +184,7 @@ impl Accident<'_> {
         world.cluster.access[self.victim].full = None;
         drop(world);
         self.give_order(Order::Refresh)?;
-        self.check_kept(&before, &[0, 1, 2])
+        self.check_kept(&kept, &[0, 1, 2])
     }
 
     /// The files move to a disk that is mounted in their place. Later it is missing.

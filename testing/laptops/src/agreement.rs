@@ -62,7 +62,12 @@ pub(crate) fn check_agreement(world: &World, laptop: usize, report: &Report) -> 
     };
     // The former name of a moved file stays on the side that lacks the new one.
     let is_half_moved = |name: &str| {
-        let trouble = report.unsynced.iter().find(|unsynced| unsynced.name == name).map(|left| &left.trouble);
+        let find =
+            |name: &str| report.unsynced.iter().find(|left| left.name == name).map(|left| &left.trouble);
+        let (file, trouble) = match find(name) {
+            Some(Trouble::Held(Hold::MovedWith { file })) => (file.as_str(), find(file.as_str())),
+            trouble => (name, trouble),
+        };
         let (to, kept, moved) = match trouble {
             Some(Trouble::Held(Hold::MovedHere { to })) => (to, &there, &here),
             Some(Trouble::Held(Hold::MovedThere { to })) => (to, &here, &there),
@@ -72,7 +77,9 @@ pub(crate) fn check_agreement(world: &World, laptop: usize, report: &Report) -> 
             Some(Entry::File { content, .. }) => Some(*content),
             _ => None,
         };
-        cannot_sync(disk, to) && !moved.contains_key(name) && read(kept.get(name)) == read(moved.get(to))
+        let is_alike =
+            read(kept.get(file)) == read(moved.get(to)) || file.rsplit('/').next() == to.rsplit('/').next();
+        cannot_sync(disk, to) && !moved.contains_key(name) && is_alike
     };
     let is_left_out = |name: &str| {
         let path = name.trim_end_matches('/');

@@ -124,8 +124,8 @@ impl<'a> Reporter<'a> {
                     Join::CopiedState => "this folder is a copy of a paired one",
                     Join::RestoredStore => "the cluster was restored or recovered",
                 };
-                self.meter.suspend(|| tell!("gossamer: {why}, so the sides are merged again: nothing is deleted, and both versions of \
-                    differing files are kept"));
+                self.meter.suspend(|| tell!("gossamer: {why}, so the sides are merged again: nothing is deleted in the store, and \
+                    both versions of edited files are kept"));
             }
         }
     }
@@ -206,9 +206,10 @@ impl<'a> Reporter<'a> {
         self.status.borrow_mut().notices.remove(action.name.as_str());
         if let Verb::Conflict { copy } = &action.verb {
             self.has_made_conflicts.set(true);
+            let origin = if action.side == Side::Here { "here" } else { "the store" };
             self.meter.suspend(|| {
                 tell!(
-                    "gossamer: conflict: {} was changed on both sides; the version from here is now {copy}",
+                    "gossamer: conflict: {} was changed on both sides; the version from {origin} is now {copy}",
                     action.name
                 )
             });

@@ -104,7 +104,7 @@ fn unmounted_and_offline() {
     ben.await_content("kept", Some("offline"));
 }
 
-/// Without a base that it can trust, a pair deletes nothing, and keeps both sides.
+/// Without a base that it can trust, a pair deletes nothing in the store, and keeps both sides.
 #[test]
 fn lost_state() {
     let Some(hosts) = Hosts::on_loopback(3) else { return };
@@ -128,10 +128,10 @@ fn lost_state() {
         ben.sync();
         assert_eq!(anna.tree(), ben.tree());
         let texts = list_texts(&ben.tree());
-        assert!(
-            names.iter().chain([&format!("edit {round}")]).all(|text| texts.contains(text)),
-            "{loss}: {texts:?}"
-        );
+        let kept = [&names[0], &names[2], &format!("edit {round}")];
+        assert!(kept.into_iter().all(|text| texts.contains(text)), "{loss}: {texts:?}");
+        // A copied base still shows that this file is unedited.
+        assert_eq!(texts.contains(&names[1]), !loss.starts_with("cp"), "{loss}");
     }
 }
 

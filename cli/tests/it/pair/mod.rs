@@ -2,10 +2,12 @@
 //!
 //! # Layout
 //! - `laptop`: what its user types and sees
+//! - `accidents`: what nobody meant
 //! - `daily`: links, ignoring, the trash, pauses, notifications and `git clean`
 //! - `databases`: SQLite, and what undo leaves out
 //! - `everyday`: edits, conflicts and real programs; `faults`: what must delete nothing; `service`: the watch in the background
 
+mod accidents;
 mod daily;
 mod databases;
 mod everyday;

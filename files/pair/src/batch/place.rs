@@ -199,7 +199,9 @@ impl<S: Sides> Placement<'_, S> {
             }
             Fate::Rejected => {
                 self.expect_file(name, Some(old.stamp)).await?;
-                keep_rejected(self.guard, name).await.map(|()| None)?
+                let kept = keep_rejected(self.guard, name).await?;
+                self.log.note([Fact::did(Side::Here, &kept, Verb::Move { from: name.clone() })]);
+                None
             }
         };
         self.log.note([Fact::Here(name.clone(), Here::Absent)]);

@@ -5,8 +5,8 @@ use super::{Guard, Sides};
 use crate::conflict::format_day;
 use crate::{Folder, FolderError, Name, STATE_FOLDER};
 
-/// Renames a file out of the user's folder.
-pub(super) async fn keep_rejected<S: Sides>(guard: &Guard<'_, S>, name: &Name) -> Result<(), FolderError> {
+/// Renames a file out of the user's folder, and returns its new name.
+pub(super) async fn keep_rejected<S: Sides>(guard: &Guard<'_, S>, name: &Name) -> Result<Name, FolderError> {
     let day = format_day(guard.now());
     match move_file(guard, name, &day).await {
         Err(FolderError::Occupied | FolderError::Missing) => {
@@ -16,7 +16,7 @@ pub(super) async fn keep_rejected<S: Sides>(guard: &Guard<'_, S>, name: &Name) -
     }
 }
 
-async fn move_file<S: Sides>(guard: &Guard<'_, S>, name: &Name, day: &str) -> Result<(), FolderError> {
+async fn move_file<S: Sides>(guard: &Guard<'_, S>, name: &Name, day: &str) -> Result<Name, FolderError> {
     let kept = Name::of_valid(&format!("{STATE_FOLDER}/rejected/{day}/{name}"));
     // The state folder itself is never made: without it, this is not the paired disk.
     for folder in kept.ancestors().skip(1) {
@@ -25,5 +25,5 @@ async fn move_file<S: Sides>(guard: &Guard<'_, S>, name: &Name, day: &str) -> Re
             Err(error) => return Err(error),
         }
     }
-    guard.folder().rename(name, &kept).await
+    guard.folder().rename(name, &kept).await.map(|()| kept)
 }

@@ -1,6 +1,6 @@
 //! Keeps the former name of a moved file until the new one has reached the other side, which may refuse it.
 //!
-//! A file that was moved on the disk is known by its inode, size and time, and one that was moved in the store by its hash.
+//! A file that was moved on the disk is known by its inode, and one that was moved in the store by its hash.
 //!
 //! # Invariants
 //! - Only names that are not synced yet are indexed, so a pair at rest keeps nothing here.
@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::mem;
 
-use super::row::{Here, Row};
+use super::row::{Here, Row, Synced};
 use super::tree::Tree;
 use crate::known_bug::{self, KnownBug};
 use crate::{Hold, Name, Record, Side, Stamp};
@@ -32,7 +32,12 @@ impl Key {
         Key(hasher.finish())
     }
 
-    pub(super) fn of_stamp(stamp: Stamp) -> Key {
+    pub(super) fn of_inode(stamp: Stamp) -> Key {
+        Key(stamp.inode)
+    }
+
+    /// For the files under a refused name, which have no rows to compare.
+    fn of_stamp(stamp: Stamp) -> Key {
         Key::of((stamp.inode, stamp.size, stamp.modified.seconds, stamp.modified.nanos))
     }
 
@@ -52,7 +57,7 @@ impl Key {
         let is_new_there = |record: &Record| {
             !name.is_folder() && synced.is_none_or(|synced| synced.content.hash != record.hash)
         };
-        [stamp.filter(is_new_here).map(Key::of_stamp), row.record().filter(is_new_there).map(Key::of_record)]
+        [stamp.filter(is_new_here).map(Key::of_inode), row.record().filter(is_new_there).map(Key::of_record)]
     }
 }
 
@@ -143,10 +148,14 @@ impl NewNames {
 
 /// Says why a file must not be deleted on this side yet, and has it planned anew when that may have changed.
 pub(super) fn hold_deletion(tree: &mut Tree, name: &Name, side: Side) -> Option<Hold> {
-    let (key, to) = find_new_name(tree, name, side)?;
-    let hold = match side {
-        Side::There => Hold::MovedHere { to: to.to_owned() },
-        Side::Here => Hold::MovedThere { to: to.to_owned() },
+    let is_all_synced = tree.new_names.names.is_empty() && tree.new_names.refused_there.is_empty();
+    if is_all_synced || name.is_folder() {
+        return None;
+    }
+    let (key, hold) = match (find_new_name(tree, name, side), side) {
+        (Some((key, to)), Side::There) => (key, Hold::MovedHere { to: to.to_owned() }),
+        (Some((key, to)), Side::Here) => (key, Hold::MovedThere { to: to.to_owned() }),
+        (None, _) => find_moved_neighbour(tree, name, side)?,
     };
     tree.new_names.waiting.entry(key).or_default().insert(name.clone());
     Some(hold)
@@ -155,20 +164,54 @@ pub(super) fn hold_deletion(tree: &mut Tree, name: &Name, side: Side) -> Option<
 /// Finds where a file has been moved that is due to be deleted on this side.
 pub(super) fn find_new_name<'a>(tree: &'a Tree, name: &Name, side: Side) -> Option<(Key, &'a str)> {
     let synced = tree.row(name.as_str()).synced().filter(|_| !known_bug::is_back(KnownBug::HalfMove))?;
-    let key = match side {
-        Side::There => Key::of_stamp(synced.file.stamp),
-        Side::Here => Key::of_record(synced.record(synced.file.attributes(None))),
+    match side {
+        Side::There => find_on_disk(tree, name, synced.file.stamp),
+        Side::Here => find_in_store(tree, name, synced),
+    }
+}
+
+/// An inode is used again, so it proves a move only with the same size and time, or with the same last part of the name.
+fn find_on_disk<'a>(tree: &'a Tree, name: &Name, stamp: Stamp) -> Option<(Key, &'a str)> {
+    let (inode, unedited) = (Key::of_inode(stamp), Key::of_stamp(stamp));
+    let is_moved = |new: &&Name| {
+        let is_unedited = matches!(tree.row(new.as_str()).here, Here::File(local) if Key::of_stamp(local.file.stamp) == unedited);
+        (is_unedited || new.leaf() == name.leaf()) && !is_obstructed(tree, new, Side::There)
     };
-    let is_later =
-        |new: &Name| tree.row(new.as_str()).record().is_some_and(|new| new.version > synced.version);
-    let is_awaited = |new: &&Name| {
-        !is_obstructed(tree, new, side) && (side == Side::There || is_later(new) && !may_be_twins(name, new))
+    let with_row = tree.new_names.find(inode).take(MAX_CANDIDATES).find(is_moved).map(|new| (inode, new));
+    let (key, new) = with_row.or_else(|| Some((unedited, tree.new_names.find(unedited).next()?)))?;
+    Some((key, new.as_str()))
+}
+
+fn find_in_store<'a>(tree: &'a Tree, name: &Name, synced: Synced) -> Option<(Key, &'a str)> {
+    let key = Key::of_record(synced.record(synced.file.attributes(None)));
+    let is_moved = |new: &&Name| {
+        let is_later = tree.row(new.as_str()).record().is_some_and(|new| new.version > synced.version);
+        is_later && !may_be_twins(name, new) && !is_obstructed(tree, new, Side::Here)
     };
-    let with_row = tree.new_names.find(key).take(MAX_CANDIDATES).find(is_awaited).map(Name::as_str);
+    let with_row = tree.new_names.find(key).take(MAX_CANDIDATES).find(is_moved).map(Name::as_str);
     let mut refused = tree.new_names.find_refused_there(key).take(MAX_CANDIDATES);
     let new =
         with_row.or_else(|| refused.find(|(_, version)| *version > synced.version).map(|(new, _)| new))?;
     Some((key, new))
+}
+
+/// A file that was moved with its folder and saved anew has nothing in common with its former self. The first files of that folder tell.
+fn find_moved_neighbour(tree: &Tree, name: &Name, side: Side) -> Option<(Key, Hold)> {
+    let has_left = |row: &Row| match side {
+        Side::There => row.here == Here::Absent,
+        Side::Here => row.record().is_none(),
+    };
+    for folder in name.ancestors().rev() {
+        let first: Vec<(&Name, Row)> = tree.within(folder).take(MAX_CANDIDATES).collect();
+        if !first.iter().all(|(_, row)| has_left(row)) {
+            return None;
+        }
+        let moved = first.iter().find_map(|(file, _)| Some((find_new_name(tree, file, side)?.0, *file)));
+        if let Some((key, file)) = moved {
+            return Some((key, Hold::MovedWith { file: file.clone() }));
+        }
+    }
+    None
 }
 
 /// Whether this side has a file where a name needs a folder, or the reverse. Some deletion then has to go first.

@@ -14,10 +14,13 @@ use crate::{Hold, Name, Order, Trouble};
 /// Notes that another disk is mounted at this path. Nothing can be deleted below it unless the base has files there.
 pub(crate) fn see_mounted(tree: &mut Tree, path: &Name) {
     let folder = path.to_folder();
-    let has_files = tree.within(folder.as_str()).any(|(_, row)| row.synced().is_some());
-    if has_files && !known_bug::is_back(KnownBug::MountPointForgotten) {
+    if has_files(tree, &folder) && !known_bug::is_back(KnownBug::MountPointForgotten) {
         tree.marks.set(Mark::MountPoint, &folder, 0);
     }
+}
+
+fn has_files(tree: &Tree, folder: &Name) -> bool {
+    tree.within(folder.as_str()).any(|(_, row)| row.synced().is_some())
 }
 
 /// Whether a walk has to leave out what it finds at this name.
@@ -31,7 +34,12 @@ pub(crate) fn see_missing(tree: &mut Tree, path: &Name) {
     let known = tree.marks.within(Mark::MountPoint, folder.as_str()).map(Name::to_file);
     let missing: Vec<Name> = known.filter(|path| !tree.is_walked(path)).collect();
     for path in missing {
-        tree.see_here(&path, describe_missing());
+        // The rows are gone if the user has excluded it.
+        if has_files(tree, &path.to_folder()) {
+            tree.see_here(&path, describe_missing());
+        } else {
+            tree.marks.remove(Mark::MountPoint, &path.to_folder());
+        }
     }
 }
 

@@ -73,7 +73,7 @@ impl MovedEdits {
                 }
             }
             (Step::Fetch { record, displaced: None }, Some(synced)) if record.hash != synced.content.hash => {
-                let key = Key::of_stamp(synced.file.stamp);
+                let key = Key::of_inode(synced.file.stamp);
                 if tree.new_names.find(key).take(MAX_CANDIDATES).any(|new| is_in_other_folder(name, new)) {
                     return wait();
                 }

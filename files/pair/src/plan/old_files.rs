@@ -6,7 +6,7 @@
 //! |---|---|
 //! | *rewritten* | it was changed, but its modification time has not advanced |
 //! | *backdated* | it is rewritten, with other content and an earlier time |
-//! | *imported* | it is new, and its modification time lies before its arrival |
+//! | *imported* | it is new or edited, and its modification time lies well before that change |
 //!
 //! One backdated file is what `cp -p` or `mv` leaves. It is a restore if several files were rewritten at about the same time.
 //!
@@ -243,7 +243,7 @@ impl OldFiles {
 fn is_suspect(tree: &Tree, name: &Name, row: &Row, stamp: Stamp) -> bool {
     let is_imported = || {
         let is_older = nanos(stamp.modified) + SAVE_NS < stamp.changed_ns.into();
-        row.base.is_none() && is_older && tree.rewritten.count_near(stamp) >= 2
+        is_older && tree.rewritten.count_near(stamp) >= 2
     };
     (is_backdated(row, stamp) || is_imported()) && !is_renamed(tree, name, stamp)
 }

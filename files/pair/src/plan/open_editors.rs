@@ -72,6 +72,8 @@ pub(super) fn take_action(tree: &mut Tree, action: &Action) {
         // The trash gives files back without a plan.
         (Verb::Conflict { .. }, Side::Here) => tree.marks.set(Mark::Displaced, &action.name, 0),
         (Verb::Conflict { .. } | Verb::Delete, Side::There) => unmark(tree, &action.name, &MARKS),
+        // An old file was rejected before its conflict.
+        (Verb::Move { from }, Side::Here) if action.name.is_in_state_folder() => unmark(tree, from, &MARKS),
         _ => {}
     }
 }

@@ -293,6 +293,10 @@ impl Task {
                 facts.push(Fact::Here(name.clone(), Here::Folder));
                 Some(written(0))
             }
+            Step::Displace(Displaced { fate: Fate::Rejected, .. }) => {
+                facts.extend(Fact::forget(name));
+                Some(Verb::Delete)
+            }
             Step::Displace(_) | Step::RemoveFolder => {
                 facts.extend(Fact::forget(name));
                 self.step.is_deletion().then_some(Verb::Delete)

@@ -167,7 +167,8 @@ fn fill_inbox() -> Steps {
     ]
 }
 
-/// What a laptop saves and removes can be undone and rolled back, and it follows both. It gives back what a restore has lost.
+/// What a laptop saves and removes can be undone and rolled back, and it follows both. It gives back what a restore has lost,
+/// and its edits follow a folder that is renamed.
 fn carry_laptop() -> Steps {
     let on_laptop = |step: OnLaptop| -> Rc<dyn Step> { Rc::new(step) };
     vec![
@@ -189,6 +190,10 @@ fn carry_laptop() -> Steps {
         on_laptop(OnLaptop::Save("home/docs/b", Content::of_size(40))),
         Rc::new(Restore),
         on_laptop(OnLaptop::GiveBack("home/docs/b", Content::of_size(40))),
+        Rc::new(Move { via: Via::Command, from: "home/docs/".to_owned(), to: "home/moved/".to_owned() }),
+        on_laptop(OnLaptop::SaveMoved("home/docs/b", "home/moved/b", Content::of_size(50))),
+        Rc::new(Move { via: Via::Mount, from: "home/moved/".to_owned(), to: "home/docs/".to_owned() }),
+        on_laptop(OnLaptop::SaveMoved("home/moved/a", "home/docs/a", Content::of_size(60))),
     ]
 }
 

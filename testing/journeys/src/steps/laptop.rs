@@ -17,6 +17,8 @@ pub(super) enum OnLaptop {
     Remove(&'static str),
     /// Takes a file out of the trash, which must have this content.
     Restore(&'static str, Content),
+    /// The laptop has edited a file under its former name, before it learns of the move to the second one.
+    SaveMoved(&'static str, &'static str, Content),
     /// A restore has lost this file, and the laptop still has it.
     GiveBack(&'static str, Content),
 }
@@ -31,6 +33,7 @@ impl Step for OnLaptop {
             OnLaptop::Sync => {}
             OnLaptop::Save(name, content)
             | OnLaptop::Restore(name, content)
+            | OnLaptop::SaveMoved(_, name, content)
             | OnLaptop::GiveBack(name, content) => model.write(name, content, Author::Other),
             OnLaptop::Remove(name) => _ = model.vacate(name, Departure::Deleted, Author::Other)?,
         }
@@ -41,7 +44,9 @@ impl Step for OnLaptop {
         let laptop = &site.laptop;
         match *self {
             OnLaptop::Sync | OnLaptop::GiveBack(..) => {}
-            OnLaptop::Save(name, content) => fs::write(laptop.locate(name), content.to_bytes())?,
+            OnLaptop::Save(name, content) | OnLaptop::SaveMoved(name, _, content) => {
+                fs::write(laptop.locate(name), content.to_bytes())?
+            }
             OnLaptop::Restore(name, _) => laptop.restore(&site.running.machine, name)?,
             OnLaptop::Remove(name) => fs::remove_file(laptop.locate(name))?,
         }

@@ -195,6 +195,9 @@ impl Folder for LocalFolder {
     async fn read_start(&self, name: &Name) -> Result<Vec<u8>, FolderError> {
         let path = name.as_path();
         let read = |disk: &mut Disk| {
+            if !matches!(disk.volume.node(&disk.resolve(path)), None | Some(Node::File(_))) {
+                return Err(FolderError::Missing);
+            }
             let content = disk.volume.file(find_file(disk, path)?).content;
             Ok(Shown(content.start(), content.to_string()))
         };
