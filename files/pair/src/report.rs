@@ -136,8 +136,9 @@ pub enum Hold {
 impl Trouble {
     /// Whether a step has failed, or cannot be taken. Any other trouble is a wait.
     pub fn is_failure(&self) -> bool {
-        use Trouble::{Denied, Failed, IgnoreFile, Twin, Unsupported};
+        use Trouble::{Denied, Failed, Held, IgnoreFile, Twin, Unsupported};
         matches!(self, Unsupported(_) | Twin | Denied(_) | IgnoreFile(_) | Failed(_))
+            || matches!(self, Held(Hold::MissingDisk | Hold::OldFile))
     }
 
     /// Whether it is a symbolic link that is not synced. A run succeeds all the same.

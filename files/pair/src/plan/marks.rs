@@ -2,7 +2,7 @@
 //!
 //! # Invariants
 //! - A mark is saved in the same commit as the rows, and so before any step that follows from it.
-//! - A mark only ever makes a step wait, or keeps a further copy. One that is outdated loses nothing.
+//! - A mark only ever makes a step wait, or keeps a file in another place. One that is outdated loses nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
@@ -27,10 +27,12 @@ pub(crate) enum Mark {
     HeldHere = 5,
     /// The same for the store.
     HeldThere = 6,
+    /// The user has decided against this old file. The value is its modification time.
+    Rejected = 7,
 }
 
 impl Mark {
-    pub(crate) const ALL: [Mark; 7] = [
+    pub(crate) const ALL: [Mark; 8] = [
         Mark::MountPoint,
         Mark::OldFile,
         Mark::Lost,
@@ -38,6 +40,7 @@ impl Mark {
         Mark::SetAside,
         Mark::HeldHere,
         Mark::HeldThere,
+        Mark::Rejected,
     ];
 
     pub(super) fn of_held(side: Side) -> Mark {

@@ -46,6 +46,13 @@ const LONGEST_WAIT: Duration = Duration::from_secs(60);
 pub(super) struct Rewritten(BTreeMap<i64, BTreeSet<Name>>);
 
 impl Rewritten {
+    /// A file that has passed as an edit does not count against later ones.
+    fn remove(&mut self, name: &Name, stamp: Stamp) {
+        if let Some(names) = self.0.get_mut(&(stamp.changed_ns / PERIOD_NS)) {
+            names.remove(name);
+        }
+    }
+
     fn count_near(&self, stamp: Stamp) -> usize {
         let period = stamp.changed_ns / PERIOD_NS;
         let near = self.0.range(period - NEAR_PERIODS..=period + NEAR_PERIODS);
@@ -59,11 +66,12 @@ pub(super) fn note_change(tree: &mut Tree, name: &Name, old: &Row, new: &Row) {
         Here::File(local) => Some(local.file.stamp),
         _ => None,
     };
-    if let Some(held) = tree.marks.get(Mark::OldFile, name) {
+    for mark in [Mark::OldFile, Mark::Rejected] {
+        let Some(held) = tree.marks.get(mark, name) else { continue };
         let is_saved_anew = old.here != new.here && stamp.is_some_and(|stamp| encode_time(stamp) != held);
         let is_gone = old.here != new.here && new.here == Here::Absent;
         if is_saved_anew || is_gone || old.base != new.base && new.base.is_some() {
-            tree.marks.remove(Mark::OldFile, name);
+            tree.marks.remove(mark, name);
         }
     }
     if let Some(stamp) = stamp
@@ -133,7 +141,6 @@ pub(super) struct OldFiles {
     first_at: Duration,
     last_at: Duration,
     permitted: BTreeMap<Name, Stamp>,
-    rejected: BTreeMap<Name, Stamp>,
 }
 
 impl OldFiles {
@@ -145,14 +152,15 @@ impl OldFiles {
         now: Duration,
     ) -> Option<Verdict> {
         let is_marked = tree.marks.has(Mark::OldFile, name);
-        let is_idle = !is_marked && tree.rewritten.0.is_empty() && self.rejected.is_empty();
+        let is_rejected = tree.marks.has(Mark::Rejected, name);
+        let is_idle = !is_marked && !is_rejected && tree.rewritten.0.is_empty();
         if is_idle || known_bug::is_back(KnownBug::OldFilesSpread) {
             return None;
         }
         let row = tree.row(name.as_str());
         let local = find_spread(&row, step)?;
         let stamp = local.file.stamp;
-        if self.rejected.get(name) == Some(&stamp) {
+        if is_rejected {
             let displace =
                 |hash| Step::Displace(Displaced { stamp, hash, fate: Fate::Rejected, own_bit: None });
             return Some(Verdict::Reject(row.local_hash().map_or(Step::Hash(local.file), displace)));
@@ -209,6 +217,7 @@ impl OldFiles {
             if is_restore {
                 tree.marks.set(Mark::OldFile, &name, encode_time(stamp));
             } else {
+                tree.rewritten.remove(&name, stamp);
                 self.permitted.insert(name, stamp);
             }
         }
@@ -219,13 +228,16 @@ impl OldFiles {
     /// Has the held files sent, or replaced by what the store has.
     pub(super) fn take_order(&mut self, tree: &mut Tree, order: Order) {
         let held: Vec<Name> = tree.marks.list(Mark::OldFile).cloned().collect();
+        if !held.is_empty() {
+            tree.rewritten = Rewritten::default();
+        }
         for name in held {
             let Here::File(local) = tree.row(name.as_str()).here else { continue };
             tree.marks.remove(Mark::OldFile, &name);
             if order == Order::Refetch {
                 // With its row, the free name would be a deletion after a kill.
                 tree.set_base(&name, None);
-                self.rejected.insert(name.clone(), local.file.stamp);
+                tree.marks.set(Mark::Rejected, &name, encode_time(local.file.stamp));
             } else {
                 self.permitted.insert(name.clone(), local.file.stamp);
             }
@@ -236,7 +248,6 @@ impl OldFiles {
     /// Drops a decision that has been carried out.
     pub(super) fn forget(&mut self, name: &Name) {
         self.permitted.remove(name);
-        self.rejected.remove(name);
     }
 }
 
