@@ -119,6 +119,12 @@ pub enum Hold {
         /// The new name.
         to: String,
     },
+    /// It may have been moved with its folder, and edited.
+    #[error("it was in one folder with {file}, whose move is not synced, and stays until that is")]
+    MovedWith {
+        /// The former name of a file whose new name is known.
+        file: Name,
+    },
     /// Another disk was mounted on this folder, and is not any more.
     #[error(
         "the disk that was mounted here is missing; mount it, or let --refetch fetch its files, or let --yes delete \
@@ -136,8 +142,9 @@ pub enum Hold {
 impl Trouble {
     /// Whether a step has failed, or cannot be taken. Any other trouble is a wait.
     pub fn is_failure(&self) -> bool {
-        use Trouble::{Denied, Failed, IgnoreFile, NoTransactions, Twin, Unsupported};
+        use Trouble::{Denied, Failed, Held, IgnoreFile, NoTransactions, Twin, Unsupported};
         matches!(self, Unsupported(_) | Twin | Denied(_) | IgnoreFile(_) | NoTransactions | Failed(_))
+            || matches!(self, Held(Hold::MissingDisk | Hold::OldFile))
     }
 
     /// Whether it is a symbolic link that is not synced. A run succeeds all the same.

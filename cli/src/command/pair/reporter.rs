@@ -125,8 +125,8 @@ impl<'a> Reporter<'a> {
                     Join::CopiedState => "this folder is a copy of a paired one",
                     Join::RestoredStore => "the cluster was restored or recovered",
                 };
-                self.meter.suspend(|| tell!("gossamer: {why}, so the sides are merged again: nothing is deleted, and both versions of \
-                    differing files are kept"));
+                self.meter.suspend(|| tell!("gossamer: {why}, so the sides are merged again: nothing is deleted in the store, and \
+                    both versions of edited files are kept"));
             }
         }
     }
@@ -209,9 +209,10 @@ impl<'a> Reporter<'a> {
             self.has_made_conflicts.set(true);
             let merge = explain_merge(self.state.root(), copy.as_str());
             let merge = merge.map(|sentence| format!(". {sentence}")).unwrap_or_default();
+            let origin = if action.side == Side::Here { "here" } else { "the store" };
             self.meter.suspend(|| {
                 tell!(
-                    "gossamer: conflict: {} was changed on both sides; the version from here is now {copy}{merge}",
+                    "gossamer: conflict: {} was changed on both sides; the version from {origin} is now {copy}{merge}",
                     action.name
                 )
             });

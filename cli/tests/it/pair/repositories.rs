@@ -208,7 +208,9 @@ fn after_the_last_release() {
     hosts.end("h1");
     hosts.up("h1", &[]);
     wait("level 5", || (anna.sh("gossamer config set level now").code == 0).then_some(()));
-    wait("the commit", || anna.pair("--json").json().pop().filter(|summary| summary["unsynced"] == json!([])));
+    wait("the commit", || {
+        anna.pair("--json").json().pop().filter(|summary| summary["unsynced"] == json!([]))
+    });
     assert_eq!((&ben.sync()["conflicts"], read_log(&ben, "code")), (&json!([]), "one two".into()));
     let names = |laptop: &Laptop<'_>| laptop.tree().into_keys().collect::<BTreeSet<_>>();
     assert_eq!(names(&anna), names(&ben));

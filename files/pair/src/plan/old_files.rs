@@ -6,7 +6,7 @@
 //! |---|---|
 //! | *rewritten* | it was changed, but its modification time has not advanced |
 //! | *backdated* | it is rewritten, with other content and an earlier time |
-//! | *imported* | it is new, and its modification time lies before its arrival |
+//! | *imported* | it is new or edited, and its modification time lies well before that change |
 //!
 //! One backdated file is what `cp -p` or `mv` leaves. It is a restore if several files were rewritten at about the same time.
 //!
@@ -47,6 +47,13 @@ const LONGEST_WAIT: Duration = Duration::from_secs(60);
 pub(super) struct Rewritten(BTreeMap<i64, BTreeSet<Name>>);
 
 impl Rewritten {
+    /// A file that has passed as an edit does not count against later ones.
+    fn remove(&mut self, name: &Name, stamp: Stamp) {
+        if let Some(names) = self.0.get_mut(&(stamp.changed_ns / PERIOD_NS)) {
+            names.remove(name);
+        }
+    }
+
     fn count_near(&self, stamp: Stamp) -> usize {
         let period = stamp.changed_ns / PERIOD_NS;
         let near = self.0.range(period - NEAR_PERIODS..=period + NEAR_PERIODS);
@@ -60,11 +67,12 @@ pub(super) fn note_change(tree: &mut Tree, name: &Name, old: &Row, new: &Row) {
         Here::File(local) => Some(local.file.stamp),
         _ => None,
     };
-    if let Some(held) = tree.marks.get(Mark::OldFile, name) {
+    for mark in [Mark::OldFile, Mark::Rejected] {
+        let Some(held) = tree.marks.get(mark, name) else { continue };
         let is_saved_anew = old.here != new.here && stamp.is_some_and(|stamp| encode_time(stamp) != held);
         let is_gone = old.here != new.here && new.here == Here::Absent;
         if is_saved_anew || is_gone || old.base != new.base && new.base.is_some() {
-            tree.marks.remove(Mark::OldFile, name);
+            tree.marks.remove(mark, name);
         }
     }
     if let Some(stamp) = stamp
@@ -135,7 +143,6 @@ pub(super) struct OldFiles {
     first_at: Duration,
     last_at: Duration,
     permitted: BTreeMap<Name, Stamp>,
-    rejected: BTreeMap<Name, Stamp>,
 }
 
 impl OldFiles {
@@ -147,14 +154,15 @@ impl OldFiles {
         now: Duration,
     ) -> Option<Verdict> {
         let is_marked = tree.marks.has(Mark::OldFile, name);
-        let is_idle = !is_marked && tree.rewritten.0.is_empty() && self.rejected.is_empty();
+        let is_rejected = tree.marks.has(Mark::Rejected, name);
+        let is_idle = !is_marked && !is_rejected && tree.rewritten.0.is_empty();
         if is_idle || known_bug::is_back(KnownBug::OldFilesSpread) {
             return None;
         }
         let row = tree.row(name.as_str());
         let local = find_spread(&row, step)?;
         let stamp = local.file.stamp;
-        if self.rejected.get(name) == Some(&stamp) {
+        if is_rejected {
             let displace =
                 |hash| Step::Displace(Displaced { stamp, hash, fate: Fate::Rejected, own_bit: None });
             return Some(Verdict::Reject(row.local_hash().map_or(Step::Hash(local.file), displace)));
@@ -211,6 +219,7 @@ impl OldFiles {
             if is_restore {
                 tree.marks.set(Mark::OldFile, &name, encode_time(stamp));
             } else {
+                tree.rewritten.remove(&name, stamp);
                 self.permitted.insert(name, stamp);
             }
         }
@@ -221,13 +230,16 @@ impl OldFiles {
     /// Has the held files sent, or replaced by what the store has.
     pub(super) fn take_order(&mut self, tree: &mut Tree, order: Order) {
         let held: Vec<Name> = tree.marks.list(Mark::OldFile).cloned().collect();
+        if !held.is_empty() {
+            tree.rewritten = Rewritten::default();
+        }
         for name in held {
             let Here::File(local) = tree.row(name.as_str()).here else { continue };
             tree.marks.remove(Mark::OldFile, &name);
             if order == Order::Refetch {
                 // With its row, the free name would be a deletion after a kill.
                 tree.set_base(&name, None);
-                self.rejected.insert(name.clone(), local.file.stamp);
+                tree.marks.set(Mark::Rejected, &name, encode_time(local.file.stamp));
             } else {
                 self.permitted.insert(name.clone(), local.file.stamp);
             }
@@ -238,14 +250,13 @@ impl OldFiles {
     /// Drops a decision that has been carried out.
     pub(super) fn forget(&mut self, name: &Name) {
         self.permitted.remove(name);
-        self.rejected.remove(name);
     }
 }
 
 fn is_suspect(tree: &Tree, name: &Name, row: &Row, stamp: Stamp) -> bool {
     let is_imported = || {
         let is_older = nanos(stamp.modified) + SAVE_NS < stamp.changed_ns.into();
-        row.base.is_none() && is_older && tree.rewritten.count_near(stamp) >= 2
+        is_older && tree.rewritten.count_near(stamp) >= 2
     };
     (is_backdated(row, stamp) || is_imported()) && !is_renamed(tree, name, stamp)
 }

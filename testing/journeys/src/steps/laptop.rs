@@ -22,6 +22,8 @@ pub(super) enum OnLaptop {
     Restore(&'static str, Content),
     /// As git does, it writes this object, points the branch at it, and leaves `HEAD` as it is.
     Commit(&'static str, Content),
+    /// The laptop has edited a file under its former name, before it learns of the move to the second one.
+    SaveMoved(&'static str, &'static str, Content),
     /// A restore has lost this file, and the laptop still has it.
     GiveBack(&'static str, Content),
 }
@@ -36,6 +38,7 @@ impl Step for OnLaptop {
             OnLaptop::Sync => {}
             OnLaptop::Save(name, content)
             | OnLaptop::Restore(name, content)
+            | OnLaptop::SaveMoved(_, name, content)
             | OnLaptop::GiveBack(name, content) => model.write(name, content, Author::Other),
             OnLaptop::Commit(object, content) => {
                 for (name, content) in [(object, content), (BRANCH, content), HEAD] {
@@ -51,7 +54,9 @@ impl Step for OnLaptop {
         let laptop = &site.laptop;
         match *self {
             OnLaptop::Sync | OnLaptop::GiveBack(..) => {}
-            OnLaptop::Save(name, content) => fs::write(laptop.locate(name), content.to_bytes())?,
+            OnLaptop::Save(name, content) | OnLaptop::SaveMoved(name, _, content) => {
+                fs::write(laptop.locate(name), content.to_bytes())?
+            }
             OnLaptop::Restore(name, _) => laptop.restore(&site.running.machine, name)?,
             OnLaptop::Commit(object, content) => {
                 for (name, content) in [(object, content), (BRANCH, content), HEAD] {
