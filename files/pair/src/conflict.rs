@@ -20,6 +20,16 @@ pub(crate) fn is_copy(name: &Name) -> bool {
     name.leaf().contains(MARK)
 }
 
+/// The name of which a file is a conflict copy. It is wrong if that name had to be shortened.
+pub(crate) fn find_original(copy: &Name) -> Option<Name> {
+    if copy.is_folder() || !is_copy(copy) {
+        return None;
+    }
+    let (stem, rest) = copy.as_str().rsplit_once(MARK)?;
+    let (_, extension) = rest.split_once(')')?;
+    Name::parse(&format!("{stem}{extension}")).ok()
+}
+
 /// The day in UTC, as in `2027-01-04`.
 pub(crate) fn format_day(now: Modified) -> String {
     date::of_seconds(now.seconds).unwrap_or_else(|| date::of_ms(0)).date().to_string()
@@ -45,15 +55,19 @@ impl CopyNames {
     }
 
     pub(crate) fn name_copy(&self, file: &Name, hash: Hash, number: u32) -> Name {
-        let leaf = file.leaf();
-        let dot = leaf.rfind('.').filter(|dot| *dot > 0 && leaf.len() - dot <= MAX_EXTENSION_BYTES);
-        let (stem, extension) = leaf.split_at(dot.unwrap_or(leaf.len()));
         let [first, second, ..] = *hash.as_bytes();
         let number = if number == 1 { String::new() } else { format!("-{number}") };
-        let tail = format!("{MARK}{}, {first:02x}{second:02x}{number}){extension}", self.device_and_day);
-        let stem = &stem[..stem.floor_char_boundary(MAX_LEAF_BYTES - tail.len())];
-        Name::of_valid(&format!("{}{stem}{tail}", file.parent()))
+        mark_name(file, &format!("{MARK}{}, {first:02x}{second:02x}{number})", self.device_and_day))
     }
+}
+
+/// Puts a mark before the extension of a file.
+pub(crate) fn mark_name(file: &Name, mark: &str) -> Name {
+    let leaf = file.leaf();
+    let dot = leaf.rfind('.').filter(|dot| *dot > 0 && leaf.len() - dot <= MAX_EXTENSION_BYTES);
+    let (stem, extension) = leaf.split_at(dot.unwrap_or(leaf.len()));
+    let stem = &stem[..stem.floor_char_boundary(MAX_LEAF_BYTES - mark.len() - extension.len())];
+    Name::of_valid(&format!("{}{stem}{mark}{extension}", file.parent()))
 }
 
 #[cfg(test)]
@@ -70,6 +84,9 @@ mod tests {
             "a.b/plan (conflict, anna-s-laptop, 2027-01-04, 3f3f).txt"
         );
         assert_eq!(copy(".profile", 2).as_str(), ".profile (conflict, anna-s-laptop, 2027-01-04, 3f3f-2)");
+        for original in ["a.b/plan.txt", ".profile", copy("a.txt", 1).as_str()] {
+            assert_eq!(find_original(&copy(original, 2)), Name::parse(original).ok());
+        }
         let long = copy(&format!("{}.jpg", "é".repeat(125)), 100);
         assert!(
             long.leaf().len() <= MAX_LEAF_BYTES && long.leaf().ends_with(").jpg") && is_copy(&long),

@@ -2,13 +2,15 @@
 //!
 //! # The promise
 //! Content is replaced or deleted only if the other side has seen that very version. Even then it goes to the trash, or to undo. Clocks
-//! never choose a winner.
+//! never decide which content stays.
 
 mod base;
 mod batch;
 mod conflict;
 mod engine;
+mod ignore;
 pub mod known_bug;
+mod link;
 mod name;
 mod plan;
 pub mod real;
@@ -16,15 +18,20 @@ mod report;
 mod sets;
 mod sides;
 pub mod state;
+pub mod trash;
 
 pub use gossamer_client::{Attributes, Condition, Modified};
 pub use gossamer_proto::hash::Hash;
 
 pub use self::base::{Base, BaseError};
 pub use self::engine::{Engine, Mode, Order};
+pub use self::ignore::{IGNORE_FILE, MAX_IGNORE_FILE_BYTES};
 pub use self::name::{Name, NotAName, STATE_FOLDER};
-pub use self::report::{Action, Event, Join, Preview, Report, Side, Stop, Trouble, Unsynced, Verb, Wait};
+pub use self::report::{
+    Action, Event, Hold, Join, Preview, Report, RepositoryWait, Side, Stop, Trouble, Unsynced, Verb, Wait,
+};
+pub use self::sets::git::digest_index;
 pub use self::sides::{
-    Change, Clock, Download, Feed, Folder, FolderError, Found, Identity, LocalFile, Marker, Record, Skip,
-    Stamp, Store, StoreError, Touched, Upload,
+    Change, Clock, Download, Duplicate, Feed, Folder, FolderError, Found, Identity, LocalFile, Marker, Part,
+    Record, Room, Skip, Skipped, Stamp, Store, StoreError, Touched, Transacted, Upload,
 };

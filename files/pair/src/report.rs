@@ -1,5 +1,6 @@
 //! What the engine tells its caller. It prints nothing itself.
 
+use crate::link::SkippedLink;
 use crate::{BaseError, Name, StoreError};
 
 /// Something that was done, or that a dry run would do.
@@ -79,12 +80,77 @@ pub enum Trouble {
     /// It is a side file of a SQLite database, without anything that the database lacks. No [`Report`] lists it.
     #[error("it belongs to a SQLite database, which does not need it")]
     SideFile,
+    /// Syncing it could spread an accident.
+    #[error("{0}")]
+    Held(Hold),
+    /// The ignore file is invalid, for this reason. A [`Report`] lists that file, and not the names that wait for it.
+    #[error("{0}. Nothing is uploaded until this file is corrected")]
+    IgnoreFile(String),
+    /// It is a git repository that has to wait.
+    #[error("{0}")]
+    Repository(RepositoryWait),
+    /// It is a git repository, and the cluster is below level 5.
+    #[error("a git repository is sent only when the cluster has reached level 5; upgrade all its machines")]
+    NoTransactions,
     /// It has changed during each of several attempts.
     #[error("it keeps changing; close the program that writes it, or --exclude it")]
     Restless,
     /// Reading or writing it has failed.
     #[error("{0}. It is retried automatically, unless you --exclude it")]
     Failed(String),
+}
+
+/// Why a change that may not be meant waits for the user.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Hold {
+    /// It was moved on the disk, and the store lacks the new name.
+    #[error(
+        "it was moved to {to}, and stays in the store until that is synced; if that is refused, move it back"
+    )]
+    MovedHere {
+        /// The new name, or the refused folder that holds it.
+        to: String,
+    },
+    /// It was moved in the store, and the disk lacks the new name.
+    #[error(
+        "it was moved to {to} in the store, and stays here until that is synced; if that is refused, rename it there"
+    )]
+    MovedThere {
+        /// The new name.
+        to: String,
+    },
+    /// It may have been moved with its folder, and edited.
+    #[error("it was in one folder with {file}, whose move is not synced, and stays until that is")]
+    MovedWith {
+        /// The former name of a file whose new name is known.
+        file: Name,
+    },
+    /// Another disk was mounted on this folder, and is not any more.
+    #[error(
+        "the disk that was mounted here is missing; mount it, or let --refetch fetch its files, or let --yes delete \
+         them in the store"
+    )]
+    MissingDisk,
+    /// It seems to come from a backup that was put over the folder.
+    #[error(
+        "it seems to come from a backup, as several files have gone back in time; --yes sends it, and --refetch moves \
+         it to .gossamer-pair/rejected/ and restores what the store has"
+    )]
+    OldFile,
+}
+
+impl Trouble {
+    /// Whether a step has failed, or cannot be taken. Any other trouble is a wait.
+    pub fn is_failure(&self) -> bool {
+        use Trouble::{Denied, Failed, Held, IgnoreFile, NoTransactions, Twin, Unsupported};
+        matches!(self, Unsupported(_) | Twin | Denied(_) | IgnoreFile(_) | NoTransactions | Failed(_))
+            || matches!(self, Held(Hold::MissingDisk | Hold::OldFile))
+    }
+
+    /// Whether it is a symbolic link that is not synced. A run succeeds all the same.
+    pub fn is_skipped_link(&self) -> bool {
+        matches!(self, Trouble::Unsupported(why) if SkippedLink::is_reason(why))
+    }
 }
 
 /// What a SQLite database waits for.
@@ -101,6 +167,38 @@ pub enum Wait {
          uses it, or closed and synced on the laptop that does"
     )]
     InUseThere,
+}
+
+/// What a git repository waits for.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum RepositoryWait {
+    /// This lock is on the disk.
+    #[error(
+        "this git repository is locked, and will be synced when git has finished; if no git is running, delete {0}"
+    )]
+    LockedHere(Name),
+    /// This lock is in the store.
+    #[error(
+        "this git repository is locked in the store, and will be synced when git has finished there; if no git is running \
+         in a mount, delete {0} with `gossamer rm`"
+    )]
+    LockedThere(Name),
+    /// A side is not at rest.
+    #[error("this git repository keeps changing {}, and will be synced after two quiet seconds", describe_side(*.0))]
+    Busy(Side),
+    /// This name in it is not synced.
+    #[error("this git repository is synced only as a whole, and waits for {0}")]
+    Member(Name),
+    /// A side has only a part of it.
+    #[error("this git repository has no HEAD {}; restore that file, or delete the rest", describe_side(*.0))]
+    Headless(Side),
+}
+
+fn describe_side(side: Side) -> &'static str {
+    match side {
+        Side::Here => "on this computer",
+        Side::There => "in the store",
+    }
 }
 
 /// The state of a pair when there is nothing more to do for now.
@@ -141,6 +239,8 @@ pub enum Event<'a> {
     },
     /// Nothing is running, and no deletion waits for its quiet seconds. Follows all work, and each listing of the store.
     Settled(&'a Report),
+    /// These names are not synced, while a watch has other work. It comes every few seconds, and lacks those that are being tried again.
+    Troubled(&'a [Unsynced]),
     /// The base no longer describes a side. What differs is kept on both, and nothing is deleted.
     Joined(Join),
 }

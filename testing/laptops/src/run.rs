@@ -6,24 +6,27 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use gossamer_pair::known_bug::{self, KnownBug};
-use gossamer_pair::{Mode, Order};
+use gossamer_pair::{Hold, Mode, Order, Trouble};
 use rand::RngExt;
 
 use crate::Violation;
+use crate::accidents::Accident;
 use crate::agreement::check_agreement;
 use crate::content::Content;
 use crate::faults::{Fault, Nemesis};
+use crate::history::{check_converged, check_whole};
 use crate::laptop::Laptop;
 use crate::setup::{LAPTOPS, Scenario};
-use crate::users::{DatabaseUser, LocalUser, RemoteUser};
+use crate::users::{DatabaseUser, GitUser, LocalUser, RemoteUser};
 use crate::world::{Seat, World};
 
 const ACTS: u32 = 60;
 const TURNS: u32 = 6;
+const ACCIDENTS: u32 = 2;
 const MAX_POLLS_TO_REST: u32 = 100_000;
 const MAX_ROUNDS_TO_REST: u32 = 12;
 /// Watchers have to agree by events alone: this is longer than a deletion waits, and shorter than the time between two listings.
-const PROMPTLY: Duration = Duration::from_secs(30);
+pub(crate) const PROMPTLY: Duration = Duration::from_secs(30);
 /// No event tells of a new right, or of a write in the trash.
 const AFTER_A_LISTING: Duration = Duration::from_secs(11 * 60);
 
@@ -46,9 +49,9 @@ pub fn run_seed(seed: u64, bug: Option<KnownBug>) -> Outcome {
     Outcome { result, trace }
 }
 
-struct Run {
+pub(crate) struct Run {
     world: Rc<RefCell<World>>,
-    laptops: Vec<Laptop>,
+    pub(crate) laptops: Vec<Laptop>,
     nemesis: Nemesis,
     /// Whether a fault can explain that a run stops.
     may_stop: bool,
@@ -61,15 +64,15 @@ impl Run {
             Laptop::new(Seat { world: world.clone(), laptop }, mode)
         };
         let laptops = (0..LAPTOPS.len()).map(build_laptop).collect();
-        let may_stop = world.borrow().setup.scenario == Scenario::Faults;
+        let may_stop = matches!(world.borrow().setup.scenario, Scenario::Faults | Scenario::Repositories);
         Run { world: world.clone(), laptops, nemesis: Nemesis::default(), may_stop }
     }
 
-    fn world(&self) -> RefMut<'_, World> {
+    pub(crate) fn world(&self) -> RefMut<'_, World> {
         self.world.borrow_mut()
     }
 
-    fn draw_below(&self, end: usize) -> usize {
+    pub(crate) fn draw_below(&self, end: usize) -> usize {
         self.world().random.random_range(0..end)
     }
 
@@ -80,6 +83,11 @@ impl Run {
             self.edit_side_by_side()?;
         } else if scenario == Scenario::Databases {
             self.share_database()?;
+            self.heal()?;
+        } else if scenario == Scenario::Accidents {
+            (0..ACCIDENTS).try_for_each(|number| Accident::play(&mut self, number))?;
+        } else if scenario == Scenario::Repositories {
+            self.share_repository()?;
             self.heal()?;
         } else {
             (0..ACTS).try_for_each(|_| self.disturb())?;
@@ -97,7 +105,7 @@ impl Run {
             self.let_engines_work()?;
         }
         self.world().disks[laptop].volume.open.clear();
-        self.come_to_rest(PROMPTLY, Order::Delete)?;
+        self.come_to_rest(PROMPTLY, Some(Order::Delete))?;
         self.check_sides()?;
         if self.world().disks[laptop].engine_changes != changes_before {
             return Err(Violation::Meddled(format!(
@@ -118,7 +126,7 @@ impl Run {
                 self.let_engines_work()?;
             }
         }
-        self.come_to_rest(PROMPTLY, Order::Delete)?;
+        self.come_to_rest(PROMPTLY, Some(Order::Delete))?;
         self.check_no_conflict()
     }
 
@@ -142,6 +150,55 @@ impl Run {
         }
         users.iter_mut().for_each(|user| user.close(&mut self.world()));
         Ok(())
+    }
+
+    fn share_repository(&mut self) -> Result<(), Violation> {
+        const FAULTS: [Fault; 8] = [
+            Fault::Kill,
+            Fault::PowerCut,
+            Fault::PowerCutInCommit,
+            Fault::Offline,
+            Fault::FlakyNetwork,
+            Fault::FlakyDisk,
+            Fault::FeedGap,
+            Fault::LostEvents,
+        ];
+        let faults = [(); 2].map(|()| FAULTS[self.draw_below(FAULTS.len())]);
+        let reader = self.draw_below(LAPTOPS.len());
+        self.world().history.reader = Some(reader);
+        let mut users: Vec<GitUser> = (0..LAPTOPS.len()).map(Some).chain([None]).map(GitUser::new).collect();
+        for _ in 0..ACTS {
+            let (laptop, fault) = (self.draw_below(LAPTOPS.len()), faults[self.draw_below(2)]);
+            if self.world().one_in(4) {
+                self.nemesis.strike(fault, &mut self.laptops[laptop]);
+            }
+            let user = if self.world().one_in(8) { LAPTOPS.len() } else { self.draw_below(LAPTOPS.len()) };
+            users[user].act(&mut self.world());
+            while users[user].is_busy() && !self.world().one_in(12) {
+                users[user].act(&mut self.world());
+            }
+            self.apply_late_transactions(4);
+            for _ in 0..=self.draw_below(3) {
+                self.let_engines_work()?;
+            }
+        }
+        for user in &mut users {
+            while user.is_busy() {
+                user.act(&mut self.world());
+            }
+        }
+        self.apply_late_transactions(1);
+        Ok(())
+    }
+
+    fn apply_late_transactions(&self, odds: u32) {
+        let world = &mut *self.world();
+        while world.one_in(odds)
+            && let Some(transaction) = world.cluster.late_transactions.pop()
+        {
+            let applied = transaction.apply(&mut world.cluster);
+            world.log("FAULT", format_args!("a late transaction arrives: {applied:?}"));
+        }
     }
 
     fn disturb(&mut self) -> Result<(), Violation> {
@@ -172,7 +229,7 @@ impl Run {
     }
 
     /// For a while, which may end in the middle of anything. One laptop may stand still meanwhile.
-    fn let_engines_work(&mut self) -> Result<(), Violation> {
+    pub(crate) fn let_engines_work(&mut self) -> Result<(), Violation> {
         self.world().wake_all();
         for laptop in 0..LAPTOPS.len() {
             if self.world().one_in(3) {
@@ -199,7 +256,11 @@ impl Run {
         let ready: Vec<usize> = (0..LAPTOPS.len()).filter(is_ready).collect();
         let Some(at) = self.world().pick(&ready) else { return Ok(false) };
         self.world().pass_time(Duration::from_millis(1));
+        let changes_before = self.count_changes();
         let polled = self.laptops[at].poll();
+        if self.count_changes() != changes_before {
+            [Some(at), None].into_iter().try_for_each(|place| check_whole(&self.world.borrow(), place))?;
+        }
         if self.world().disks[at].base.is_power_cut_due() {
             self.nemesis.strike(Fault::PowerCut, &mut self.laptops[at]);
         }
@@ -227,11 +288,11 @@ impl Run {
         self.work_for(AFTER_A_LISTING)?;
         self.may_stop = false;
         let consent = if self.world().one_in(4) { Order::Refetch } else { Order::Delete };
-        self.come_to_rest(AFTER_A_LISTING, consent)
+        self.come_to_rest(AFTER_A_LISTING, Some(consent))
     }
 
     /// Lets this much time pass, and the engines finish what they have begun.
-    fn work_for(&mut self, duration: Duration) -> Result<(), Violation> {
+    pub(crate) fn work_for(&mut self, duration: Duration) -> Result<(), Violation> {
         self.world().wake_all();
         let end = self.world().now() + duration;
         for _ in 0..MAX_POLLS_TO_REST {
@@ -255,16 +316,19 @@ impl Run {
     }
 
     /// Runs all laptops until a round changes nothing. Watchers are not started anew.
-    fn come_to_rest(&mut self, round: Duration, consent: Order) -> Result<(), Violation> {
+    pub(crate) fn come_to_rest(&mut self, round: Duration, consent: Option<Order>) -> Result<(), Violation> {
         let holds = |laptop: &Laptop| {
             let report = laptop.read_report();
-            !report.held_here.is_empty() || !report.held_there.is_empty()
+            let has_old_files =
+                report.unsynced.iter().any(|left| left.trouble == Trouble::Held(Hold::OldFile));
+            consent.is_some()
+                && (has_old_files || !report.held_here.is_empty() || !report.held_there.is_empty())
         };
         // A single run that has begun before the last edit is no round.
         self.work_for(Duration::ZERO)?;
         for _ in 0..MAX_ROUNDS_TO_REST {
             let changes_before = self.count_changes();
-            self.laptops.iter_mut().for_each(|laptop| laptop.start(holds(laptop).then_some(consent)));
+            self.laptops.iter_mut().for_each(|laptop| laptop.start(consent.filter(|_| holds(laptop))));
             self.work_for(round)?;
             if self.count_changes() == changes_before && !self.laptops.iter().any(holds) {
                 return Ok(());
@@ -273,11 +337,12 @@ impl Run {
         Err(Violation::Restless(format!("{MAX_ROUNDS_TO_REST} rounds have all changed or held something")))
     }
 
-    fn check_sides(&self) -> Result<(), Violation> {
+    pub(crate) fn check_sides(&self) -> Result<(), Violation> {
         let world = self.world();
         if let Some(lost) = world.ledger.find_lost(&world.list_visible_contents()) {
             return Err(Violation::Lost(lost.to_string()));
         }
+        check_converged(&world)?;
         self.laptops
             .iter()
             .try_for_each(|laptop| check_agreement(&world, laptop.seat.laptop, &laptop.read_report()))

@@ -9,6 +9,9 @@ pub enum Violation {
     /// Invariant 1, although another copy may have remained.
     #[error("an engine has removed {0}, although nobody has replaced, deleted or renamed it")]
     Removed(String),
+    /// Invariant 5.
+    #[error("after an accident, {0} is missing where it belongs")]
+    Displaced(String),
     /// Invariant 2.
     #[error("after healing, {0}")]
     Disagreement(String),
@@ -18,6 +21,9 @@ pub enum Violation {
     /// Invariant 3.
     #[error("although no two users changed the same file at once and nothing failed, {0}")]
     Meddled(String),
+    /// Invariant 6.
+    #[error("a git repository is damaged: {0}")]
+    Repository(String),
     /// Content from the middle of a mount's save is in a laptop's folder.
     #[error("half a file has reached {0}")]
     HalfFile(String),

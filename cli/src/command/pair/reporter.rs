@@ -10,14 +10,16 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use gossamer_client::Progress;
+use gossamer_pair::state::notices::Due;
 use gossamer_pair::state::relay::Request;
-use gossamer_pair::state::status::{Problem, Remains, Status, now_ms};
+use gossamer_pair::state::status::{Problem, Remains, Status, Unsynced, now_ms};
 use gossamer_pair::state::{Pairing, STATUS_FILE, StateFolder};
 use gossamer_pair::{Action, Event, Join, Order, Preview, Side, Verb};
 use gossamer_world::small_file::Durability;
 use tokio::sync::mpsc;
 
 use super::desktop;
+use super::merge::explain_merge;
 use super::meter::Meter;
 use super::status::{explain_held, judge};
 use super::summary::Summary;
@@ -116,13 +118,15 @@ impl<'a> Reporter<'a> {
                 }
             }
             Event::Settled(report) => self.settle(Remains::of(report)),
+            Event::Troubled([]) => {}
+            Event::Troubled(unsynced) => self.note_troubles(unsynced.iter().map(Unsynced::of).collect()),
             Event::Joined(join) => {
                 let why = match join {
                     Join::CopiedState => "this folder is a copy of a paired one",
                     Join::RestoredStore => "the cluster was restored or recovered",
                 };
-                self.meter.suspend(|| tell!("gossamer: {why}, so the sides are merged again: nothing is deleted, and both versions of \
-                    differing files are kept"));
+                self.meter.suspend(|| tell!("gossamer: {why}, so the sides are merged again: nothing is deleted in the store, and \
+                    both versions of edited files are kept"));
             }
         }
     }
@@ -130,12 +134,44 @@ impl<'a> Reporter<'a> {
     pub(super) fn note_problem(&self, failure: &Failure) {
         self.meter.clear();
         let problem = Problem { code: failure.code, message: failure.message.clone() };
+        self.status.borrow_mut().notices.doubt_all();
         self.save(|status| (status.problem, status.is_asked) = (Some(problem), false));
+    }
+
+    /// Notes that the run has been ended for a pause.
+    pub(super) fn note_pause(&self) {
+        self.meter.clear();
+        self.status.borrow_mut().notices.doubt_all();
+        self.save(|status| status.is_asked = false);
+    }
+
+    /// Adds to the status what a watch has found while it still has work.
+    fn note_troubles(&self, mut unsynced: Vec<Unsynced>) {
+        self.save(|status| {
+            status.notices.add(&unsynced, now_ms());
+            let known: HashSet<_> = status.remains.unsynced.iter().map(|left| &left.name).collect();
+            unsynced.retain(|left| !known.contains(&left.name));
+            status.remains.unsynced.append(&mut unsynced);
+        });
+    }
+
+    /// Tells the desktop of the names that have not been synced for too long.
+    pub(super) fn notify_unsynced(&self) {
+        let Some(Due { name, why, others }) = self.status.borrow_mut().notices.take_due(now_ms()) else {
+            return;
+        };
+        self.save(|_| {});
+        let more = match others {
+            0 => String::new(),
+            _ => format!(". `{} --status` lists {} more", self.state.command(), size::count(others as u64)),
+        };
+        let summary = format!("Not everything in {} is synced", self.state.root().display());
+        desktop::notify(&summary, &format!("{name}: {why}{more}"));
     }
 
     pub(super) fn note_request(&self, request: Request, orders: &mpsc::Sender<Order>) {
         self.orders.replace(Some(orders.clone()));
-        self.save(|status| status.is_asked = request != Request::Stop);
+        self.save(|status| status.is_asked = request.to_order().is_some());
     }
 
     pub(super) fn warn_unwatched(&self, error: &io::Error) {
@@ -168,11 +204,15 @@ impl<'a> Reporter<'a> {
 
     fn note_action(&self, action: &Action) {
         self.summary.borrow_mut().count(action);
+        self.status.borrow_mut().notices.remove(action.name.as_str());
         if let Verb::Conflict { copy } = &action.verb {
             self.has_made_conflicts.set(true);
+            let merge = explain_merge(self.state.root(), copy.as_str());
+            let merge = merge.map(|sentence| format!(". {sentence}")).unwrap_or_default();
+            let origin = if action.side == Side::Here { "here" } else { "the store" };
             self.meter.suspend(|| {
                 tell!(
-                    "gossamer: conflict: {} was changed on both sides; the version from here is now {copy}",
+                    "gossamer: conflict: {} was changed on both sides; the version from {origin} is now {copy}{merge}",
                     action.name
                 )
             });
@@ -201,7 +241,10 @@ impl<'a> Reporter<'a> {
         self.meter.clear();
         self.has_settled.set(true);
         let (summary, told) = (self.summary.take(), self.told.replace(Some(remains.without_reasons())));
-        let now = Status { synced_ms: Some(now_ms()), remains: remains.clone(), ..Status::default() };
+        let mut notices = std::mem::take(&mut self.status.borrow_mut().notices);
+        notices.replace(&remains.unsynced, now_ms());
+        let now =
+            Status { synced_ms: Some(now_ms()), remains: remains.clone(), notices, ..Status::default() };
         let before = self.status.replace(now).remains;
         let is_waiting = |orders: &mpsc::Sender<Order>| orders.capacity() < orders.max_capacity();
         self.save(|status| status.is_asked = self.orders.borrow().as_ref().is_some_and(is_waiting));

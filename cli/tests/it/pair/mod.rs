@@ -2,13 +2,20 @@
 //!
 //! # Layout
 //! - `laptop`: what its user types and sees
+//! - `accidents`: what nobody meant
+//! - `daily`: links, ignoring, the trash, pauses, notifications and `git clean`
 //! - `databases`: SQLite, and what undo leaves out
+//! - `repositories`: git; `workshop`: git and SQLite under faults, for the long runs
 //! - `everyday`: edits, conflicts and real programs; `faults`: what must delete nothing; `service`: the watch in the background
 //! - `traffic`: how much is fetched, and how fast
 
+mod accidents;
+mod daily;
 mod databases;
 mod everyday;
 mod faults;
 mod laptop;
+mod repositories;
 mod service;
 mod traffic;
+mod workshop;

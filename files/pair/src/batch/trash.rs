@@ -7,23 +7,21 @@
 
 use std::collections::BTreeMap;
 
-use gossamer_proto::input::date;
-
 use super::log::Log;
 use super::{Guard, Sides};
 use crate::conflict::format_day;
 use crate::known_bug::{self, KnownBug};
 use crate::plan::{Content, Fact};
+use crate::sets::git;
+use crate::trash::{Label, read_day, trash_folder};
 use crate::{Folder, FolderError, Found, Hash, Name, STATE_FOLDER, Side, Stamp, Verb};
 
 /// Files stay for 30 whole days after the one on which they came.
 const KEPT_SECONDS: i64 = 31 * 24 * 60 * 60;
+/// A download whose name begins like this outlasts its run. See `repository/download.rs`.
+pub(super) const OLDER_COPY: &str = "older-";
 /// How many places in the trash are tried for one file.
 const MAX_ATTEMPTS: u32 = 4;
-
-fn trash_folder() -> Name {
-    Name::of_valid(&format!("{STATE_FOLDER}/trash/"))
-}
 
 pub(super) fn name_download<S: Sides>(guard: &Guard<'_, S>) -> Name {
     Name::of_valid(&format!("{STATE_FOLDER}/downloads/{:x}", guard.take_serial()))
@@ -37,7 +35,9 @@ pub(crate) async fn prepare_state_folder(folder: &impl Folder) -> Result<(), Fol
             folder.make_folder(name).await?;
         }
     }
-    for (name, _) in folder.list(&downloads).await? {
+    for (name, _) in
+        folder.list(&downloads).await?.into_iter().filter(|(name, _)| !name.leaf().starts_with(OLDER_COPY))
+    {
         // One that cannot be removed is in nobody's way.
         let _ = folder.remove(&name).await;
     }
@@ -50,27 +50,6 @@ pub(crate) enum Review {
     Recent(BTreeMap<Name, Option<Stamp>>),
     /// All that are there. Old ones expire.
     Whole(BTreeMap<Name, Stamp>),
-}
-
-/// What the path of a file in the trash says.
-struct Label {
-    day_began_s: i64,
-    hash: Hash,
-    original: Name,
-}
-
-impl Label {
-    fn read(trashed: &Name) -> Option<Label> {
-        let mut parts = trashed.as_str().splitn(5, '/').skip(2);
-        let (day, hash, original) = (parts.next()?, parts.next()?, parts.next()?);
-        let hash = Hash::from_hex(hash.split('.').next()?)?;
-        Some(Label { day_began_s: read_day(day)?, hash, original: Name::parse(original).ok()? })
-    }
-}
-
-fn read_day(day: &str) -> Option<i64> {
-    let unix_ms = date::read_rfc3339(&format!("{day}T00:00:00Z"))?;
-    (unix_ms / 1000).try_into().ok()
 }
 
 pub(super) struct Trash<'a, S> {
@@ -155,14 +134,15 @@ impl<S: Sides> Trash<'_, S> {
         is_intact
     }
 
-    /// If the folder of the original cannot be made, the copy goes to the top.
+    /// If the folder of the original cannot be made, or is in a git repository, the copy goes to the top.
     async fn give_back(&self, trashed: &Name, original: &Name, hash: Hash) -> Result<(), FolderError> {
         if self.guard.check_marker().await.is_err() {
             return Err(FolderError::Missing);
         }
         let parent = Name::of_valid(original.parent());
         let has_parent = parent.is_top()
-            || self.make_folders(original.ancestors()).await.is_ok()
+            || git::find_repository(original).is_none()
+                && self.make_folders(original.ancestors()).await.is_ok()
                 && self.guard.folder().look(&parent).await == Ok(Found::Folder);
         if has_parent && self.keep_as_copy(trashed, original, hash).await.is_ok() {
             return Ok(());

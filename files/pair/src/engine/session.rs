@@ -20,18 +20,21 @@ use super::jobs::{Jobs, Ticket};
 use super::ledger::Ledger;
 use super::listing::{Listing, follow_change, list_store};
 use super::walk::Walk;
+use crate::base::Notes;
 use crate::batch::{self, Guard, Halt, Review, Sides};
 use crate::known_bug::{self, KnownBug};
-use crate::plan::{Fact, Lane, Load, Planner, Step, Task, There};
+use crate::plan::{Fact, Here, Lane, Load, Planner, Step, Task, There, find_ignore_file};
 use crate::{
-    Clock, Event, Feed, Folder, Join, Mode, Name, Order, Report, Side, Stamp, Stop, Store, StoreError,
-    Touched,
+    Clock, Event, Feed, Folder, IGNORE_FILE, Join, Mode, Name, Order, Report, Side, Stamp, Stop, Store,
+    StoreError, Touched,
 };
 
 /// How often both sides are read anew, for new rights and for changes that the system does not report.
 const REFRESH_PERIOD: Duration = Duration::from_secs(600);
 /// When a file in the trash is looked at for the second time. A save that was under way has ended by then.
 const TRASH_DELAY: Duration = Duration::from_secs(10);
+/// How often a watch that has work reports its troubles.
+const TROUBLE_INTERVAL: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Purpose {
@@ -55,6 +58,10 @@ pub(super) struct Session<'a, S: Sides> {
     trashed: Option<(Duration, BTreeMap<Name, Option<Stamp>>)>,
     /// Something has happened since the pair was last reported as settled.
     has_news: bool,
+    /// When troubles are reported next, unless the pair settles.
+    troubles_at: Duration,
+    /// The ignore file as it was when its rules were read. `None` if they have to be read.
+    ignore_file: Option<Here>,
 }
 
 impl<'a, S: Sides> Session<'a, S> {
@@ -86,7 +93,8 @@ impl<'a, S: Sides> Session<'a, S> {
             return Err(if engine.folder.marker().await? == marker { error.into() } else { Stop::Unmounted });
         }
         let mode = if purpose == Purpose::Sync(Mode::Watch) { Mode::Watch } else { Mode::Once };
-        let planner = ledger.load_planner(&engine.folder, mode)?;
+        let mut planner = ledger.load_planner(&engine.folder, mode)?;
+        planner.repositories.load(Notes::read_all(&engine.base)?);
         let (is_restored, jobs) = (join.is_some() || !is_continued, Jobs::default());
         Ok(Session {
             guard,
@@ -100,6 +108,8 @@ impl<'a, S: Sides> Session<'a, S> {
             is_restored,
             trashed: None,
             has_news: true,
+            troubles_at: Duration::ZERO,
+            ignore_file: None,
         })
     }
 
@@ -125,6 +135,7 @@ impl<'a, S: Sides> Session<'a, S> {
             }
             self.planner.retry_due(self.now());
             self.read_touched().await?;
+            self.follow_ignore_file().await?;
             let can_advance = self.start_batches()?;
             if self.jobs.is_empty() && self.planner.is_settled() {
                 if mem::take(&mut self.has_news) {
@@ -133,6 +144,10 @@ impl<'a, S: Sides> Session<'a, S> {
                 if !is_watching {
                     return Ok(self.planner.report());
                 }
+            }
+            if is_watching && self.has_news && self.now() >= self.troubles_at {
+                self.troubles_at = self.now() + TROUBLE_INTERVAL;
+                (self.on_event)(Event::Troubled(&self.planner.report().unsynced));
             }
             if can_advance {
                 continue;
@@ -143,6 +158,8 @@ impl<'a, S: Sides> Session<'a, S> {
                     |context| if self.jobs.poll_finished(context) { Poll::Ready(()) } else { Poll::Pending },
                 )
                 .await;
+            } else if let Some(due) = self.planner.repositories.next_deadline() {
+                self.guard.clock().sleep(due.saturating_sub(self.now())).await;
             }
         }
     }
@@ -222,7 +239,9 @@ impl<'a, S: Sides> Session<'a, S> {
         } else if self.planner.tree.has_fallen() && !known_bug::is_back(KnownBug::EpochIgnored) {
             return Err(Halt::Restored);
         }
+        self.ledger.join_copy(&mut self.planner);
         self.planner.refresh(refused);
+        self.ignore_file = None;
         (self.feed, self.refresh_at, self.has_news) = (Some(feed), self.now() + REFRESH_PERIOD, true);
         self.guard.store.index = index;
         if self.purpose != Purpose::Preview && !self.jobs.is_reviewing() {
@@ -250,6 +269,23 @@ impl<'a, S: Sides> Session<'a, S> {
         self.jobs.beside(Box::pin(walk.read_paths(touched))).await
     }
 
+    /// Ends the session if the rules have changed. The next one drops the rows of ignored names, so no deletion follows from their absence.
+    async fn follow_ignore_file(&mut self) -> Result<(), Halt> {
+        let found = find_ignore_file(&self.planner.tree);
+        if found.is_some() && found != self.ignore_file {
+            self.ignore_file = found;
+            if self.guard.folder().reload_ignore_file().await {
+                self.take_outcomes()?;
+                self.save()?;
+                return Err(Halt::IgnoreFileChanged);
+            }
+        }
+        if let Err(trouble) = self.guard.folder().check_ignore_file() {
+            self.planner.refuse(IGNORE_FILE.to_owned(), Some(trouble));
+        }
+        Ok(())
+    }
+
     /// Plans, and fills the lanes. Says whether another turn should follow at once.
     fn start_batches(&mut self) -> Result<bool, Halt> {
         let now = self.now();
@@ -257,7 +293,7 @@ impl<'a, S: Sides> Session<'a, S> {
         let held = holds(&self.planner);
         self.planner.plan(self.jobs.load(), now);
         self.has_news |= held != holds(&self.planner);
-        self.save()?;
+        self.start_repository_jobs()?;
         let queued = self.planner.count_left();
         for lane in [Lane::Small, Lane::Large] {
             while self.jobs.has_room(lane) {
@@ -277,7 +313,25 @@ impl<'a, S: Sides> Session<'a, S> {
             (self.on_event)(Event::Progress { names_left, bytes_left });
         }
         // If the queues have emptied without a batch that explores, no outcome will bring the next turn.
-        Ok(self.planner.can_advance() || left != queued && load != Load::Exploring)
+        Ok(self.planner.can_advance() || self.feed.is_none() || left != queued && load != Load::Exploring)
+    }
+
+    /// Also saves the base. A job may rely on its repository's journal.
+    fn start_repository_jobs(&mut self) -> Result<(), Stop> {
+        let is_preview = self.purpose == Purpose::Preview;
+        let turn = self.planner.plan_repositories(self.now(), self.guard.clock().now(), is_preview);
+        self.save()?;
+        let notes = self.planner.repositories.take_unsaved();
+        if !is_preview {
+            Notes::save_all(self.ledger.base, &notes)?;
+        }
+        self.has_news |= turn.has_news;
+        self.feed.take_if(|_| turn.wants_listing);
+        for job in turn.jobs {
+            let job = batch::run_repository_job(self.guard.clone(), job);
+            self.jobs.start(Ticket::REPOSITORY, Vec::new(), Box::pin(job));
+        }
+        Ok(())
     }
 
     fn start_batch(&mut self, lane: Lane, mut tasks: Vec<Task>) {
@@ -296,7 +350,8 @@ impl<'a, S: Sides> Session<'a, S> {
     async fn wait_for_news(&mut self, orders: &mut mpsc::Receiver<Order>) -> Result<(), Halt> {
         let now = self.now();
         let deadlines = [self.planner.next_deadline(now), self.trashed.as_ref().map(|(due, _)| *due)];
-        let deadline = deadlines.into_iter().flatten().fold(self.refresh_at, Duration::min);
+        let deadlines = deadlines.into_iter().chain([self.has_news.then_some(self.troubles_at)]);
+        let deadline = deadlines.flatten().fold(self.refresh_at, Duration::min);
         let Some(feed) = &mut self.feed else { return Ok(()) };
         let (changes, touched, order) = {
             let (mut changes, mut touched) =

@@ -8,9 +8,17 @@
 mod contents;
 mod decide;
 mod deletions;
+mod half_moves;
+mod ignore_file;
 mod last_copy_guard;
+mod marks;
+pub(crate) mod mount_points;
+mod moved_edits;
+mod old_files;
+mod open_editors;
 mod planner;
 mod renames;
+pub(crate) mod repository;
 mod row;
 mod slot;
 mod task;
@@ -20,6 +28,8 @@ mod tree;
 mod troubles;
 mod work_queue;
 
+pub(crate) use self::ignore_file::find_ignore_file;
+pub(crate) use self::marks::{Mark, MarkChange};
 pub(crate) use self::planner::{Load, Planner};
 pub(crate) use self::row::{Agreed, Content, Here, Local, Synced, There};
 pub(crate) use self::task::{Displaced, Fact, Fate, Source, Step, StepError, Task};

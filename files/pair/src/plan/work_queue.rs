@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use super::decide::decide_step;
 use super::deletions::Deletions;
+use super::open_editors::{self, Sign};
+use super::repository;
 use super::task::Step;
 use super::tree::Tree;
 use super::troubles::RetryTable;
@@ -71,6 +73,8 @@ pub(super) struct WorkQueue {
     pub(super) troubles: RetryTable,
     /// Names to be sorted again although their own rows are unchanged.
     pub(super) unsorted: BTreeSet<Name>,
+    /// What the sorted names have shown about conflicts.
+    signs: Vec<Sign>,
 }
 
 impl WorkQueue {
@@ -97,6 +101,7 @@ impl WorkQueue {
 
     /// Sorts the names whose rows have changed, and those whose steps depend on them. `files` is the size of the pair before these changes.
     pub(super) fn sort_changes(&mut self, tree: &mut Tree, files: u64, now: Duration) {
+        tree.changed.extend(tree.new_names.take_woken());
         let changed = std::mem::take(&mut tree.changed);
         let mut parent = "";
         for name in &changed {
@@ -114,6 +119,7 @@ impl WorkQueue {
         }
         let unsorted = std::mem::take(&mut self.unsorted);
         changed.union(&unsorted).for_each(|name| self.sort_name(tree, name, files, now));
+        self.signs.drain(..).for_each(|sign| open_editors::take_sign(tree, sign));
     }
 
     /// Has the names sorted again that may have waited for a batch with these.
@@ -140,6 +146,7 @@ impl WorkQueue {
             return;
         }
         let step = decide_step(tree, name);
+        self.signs.extend(open_editors::read_sign(tree, name, &step));
         [&mut self.small, &mut self.large, &mut self.blocked]
             .into_iter()
             .for_each(|queue| queue.remove(name));
@@ -165,9 +172,15 @@ impl WorkQueue {
             (_, Some(side)) if !self.deletions(side).is_permitted(name) => {
                 self.deletions_mut(side).insert(name, tree.row(name.as_str()).synced(), files, now);
             }
+            (_, Some(_)) if repository::is_deleted_by_job(name) => {}
             (step, _) if step.bytes() > SMALL_BYTES => self.large.insert(name, step.bytes()),
             (step, _) => self.small.insert(name, step.bytes()),
         }
+    }
+
+    /// Whether a name in this folder waits for a batch.
+    pub(super) fn has_queued_within(&self, folder: &str) -> bool {
+        self.small.within(folder).chain(self.large.within(folder)).next().is_some()
     }
 
     /// Takes out a name that a batch claims.

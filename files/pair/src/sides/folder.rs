@@ -3,7 +3,7 @@
 use gossamer_client::{Attributes, Modified};
 use gossamer_proto::hash::Hash;
 
-use crate::Name;
+use crate::{Name, Trouble};
 
 /// What the disk says about a file without reading it. A write changes it, unless it falls into the same tick of the disk's clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,7 +18,7 @@ pub struct Stamp {
     pub changed_ns: i64,
 }
 
-/// A regular file.
+/// A regular file, or a symbolic link that is synced. The content of a link is its target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LocalFile {
     /// Its stamp.
@@ -38,7 +38,7 @@ pub enum Found {
     File(LocalFile),
     /// A folder on the same file system.
     Folder,
-    /// Anything else, with the reason for the user: a link or a path through one, a device, another file system, a name that is no Unicode.
+    /// Anything else, with the reason for the user: a link that is not synced or a path through one, a device, another file system, a name that is no Unicode.
     Unknown(String),
 }
 
@@ -51,9 +51,29 @@ pub enum Skip {
     Refused(String),
 }
 
+/// What is behind a name that a walk has left out.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Skipped {
+    /// Another file system.
+    MountPoint,
+    /// The name is refused. These files are at or below it.
+    Files(Vec<Stamp>),
+    /// Anything else, or it cannot be read.
+    Other,
+}
+
 /// The identity of the state folder: its inode. A copy has another one, and mounting the disk again keeps it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Marker(pub u64);
+
+/// The size of a disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Room {
+    /// All of it.
+    pub total_bytes: u64,
+    /// What this user can still fill.
+    pub free_bytes: u64,
+}
 
 /// Where something may have changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,6 +82,15 @@ pub enum Touched {
     Names(Vec<Name>),
     /// Anywhere: events were lost.
     Everything,
+}
+
+/// How [`Folder::duplicate`] treats a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Duplicate {
+    /// The new one has its own content.
+    Copy,
+    /// It is a hard link, if the disk has these.
+    Link,
 }
 
 /// Why a call to the disk has failed.
@@ -93,6 +122,21 @@ pub trait Folder {
     /// Whether a name takes part. Does not touch the disk. The engine asks this of every name from either side before it uses it.
     fn admit(&self, name: &Name) -> Result<(), Skip>;
 
+    /// Reads the [ignore file](crate::IGNORE_FILE) again, and says whether its rules have changed. Only this changes what is admitted.
+    async fn reload_ignore_file(&self) -> bool {
+        false
+    }
+
+    /// Fails if the ignore file was invalid when it was last read. The store must not be changed then. Does not touch the disk.
+    fn check_ignore_file(&self) -> Result<(), Trouble> {
+        Ok(())
+    }
+
+    /// `None` if the disk does not tell. The trash then has no bound.
+    async fn room(&self) -> Option<Room> {
+        None
+    }
+
     /// The state folder that is at the folder's path now. `None` if there is none, as when the disk is not mounted.
     async fn marker(&self) -> Result<Option<Marker>, FolderError>;
 
@@ -102,6 +146,9 @@ pub trait Folder {
     /// All that a folder holds directly, in any order, by full names as the disk spells them. Only those of [`Found::Folder`] end with a
     /// slash. Fails rather than leave out a name that was there all the time. Excluded names may be left out.
     async fn list(&self, folder: &Name) -> Result<Vec<(Name, Found)>, FolderError>;
+
+    /// Looks behind names that are [refused](Skip::Refused) or [unknown](Found::Unknown). There is a result for each, in order.
+    async fn examine(&self, names: &[Name]) -> Vec<Skipped>;
 
     /// Reads a file, without holding it in memory. The engine compares its stamps before and after.
     async fn hash(&self, name: &Name) -> Result<Hash, FolderError>;
@@ -122,13 +169,32 @@ pub trait Folder {
     /// Copies the content of a file to a new one among the downloads. The engine checks the copy's hash.
     async fn copy(&self, from: &Name, to: &Name) -> Result<(), FolderError>;
 
+    /// Renames a file onto another one, in one step. Only the state of a git repository is replaced like this.
+    async fn replace(&self, from: &Name, to: &Name) -> Result<(), FolderError>;
+
+    /// Like [`Folder::rename`], for a folder.
+    async fn rename_folder(&self, from: &Name, to: &Name) -> Result<(), FolderError>;
+
+    /// Makes a new file, or a new empty folder, with the permissions of an existing one.
+    async fn duplicate(&self, from: &Name, to: &Name, how: Duplicate) -> Result<(), FolderError>;
+
+    /// Makes a small new file in the state folder.
+    async fn create(&self, name: &Name, content: &[u8]) -> Result<(), FolderError>;
+
+    /// Reads a file into memory, up to this size.
+    async fn read(&self, name: &Name, max_bytes: u64) -> Result<Vec<u8>, FolderError>;
+
+    /// A stamp that changes when a name in this folder comes or goes. `None` if there is no such stamp, or no such folder.
+    async fn stamp_folder(&self, name: &Name) -> Result<Option<Stamp>, FolderError>;
+
     /// Sets the modification time and the executable bit of a file, as far as the disk keeps them.
     async fn set_attributes(&self, name: &Name, attributes: Attributes) -> Result<(), FolderError>;
 
     /// Makes one folder. Fails with [`FolderError::Occupied`] if anything is there.
     async fn make_folder(&self, name: &Name) -> Result<(), FolderError>;
 
-    /// Removes an empty folder if `name` ends with a slash, and otherwise a file. The engine removes files only within the state folder.
+    /// Removes an empty folder if `name` ends with a slash, and otherwise a file. The engine removes files only within the state folder,
+    /// and from the state of a git repository.
     async fn remove(&self, name: &Name) -> Result<(), FolderError>;
 
     /// Makes these names durable as they are now: their content, and their presence or absence in the folders above them. It is called
