@@ -79,7 +79,14 @@ fn known_bugs_lose_content() {
             && run_seed(seed, None).result.is_ok()
     };
     let is_missed = |bug: &KnownBug| {
-        let seed = (0..2000).find(|seed| finds(*seed, *bug));
+        use KnownBug::{PruningUnannounced, ReadingIsAChange, RepositoryUnrecognized, StoredStateWins};
+        let seed = match bug {
+            // Only these seeds have a git repository.
+            RepositoryUnrecognized | ReadingIsAChange | StoredStateWins | PruningUnannounced => {
+                (7..20_000).step_by(10).find(|seed| finds(*seed, *bug))
+            }
+            _ => (0..2000).find(|seed| finds(*seed, *bug)),
+        };
         println!("{bug:?} is found by seed {seed:?}");
         seed.is_none()
     };
