@@ -21,6 +21,7 @@ mod faults;
 mod history;
 mod laptop;
 mod ledger;
+mod repositories;
 mod run;
 mod setup;
 mod store;

@@ -16,8 +16,9 @@ use crate::content::Content;
 use crate::faults::{Fault, Nemesis};
 use crate::history::{check_converged, check_whole};
 use crate::laptop::Laptop;
+use crate::repositories::share_repository;
 use crate::setup::{LAPTOPS, Scenario};
-use crate::users::{DatabaseUser, GitUser, LocalUser, RemoteUser};
+use crate::users::{DatabaseUser, LocalUser, RemoteUser};
 use crate::world::{Seat, World};
 
 const ACTS: u32 = 60;
@@ -52,7 +53,7 @@ pub fn run_seed(seed: u64, bug: Option<KnownBug>) -> Outcome {
 pub(crate) struct Run {
     world: Rc<RefCell<World>>,
     pub(crate) laptops: Vec<Laptop>,
-    nemesis: Nemesis,
+    pub(crate) nemesis: Nemesis,
     /// Whether a fault can explain that a run stops.
     may_stop: bool,
 }
@@ -87,7 +88,7 @@ impl Run {
         } else if scenario == Scenario::Accidents {
             (0..ACCIDENTS).try_for_each(|number| Accident::play(&mut self, number))?;
         } else if scenario == Scenario::Repositories {
-            self.share_repository()?;
+            share_repository(&mut self)?;
             self.heal()?;
         } else {
             (0..ACTS).try_for_each(|_| self.disturb())?;
@@ -150,55 +151,6 @@ impl Run {
         }
         users.iter_mut().for_each(|user| user.close(&mut self.world()));
         Ok(())
-    }
-
-    fn share_repository(&mut self) -> Result<(), Violation> {
-        const FAULTS: [Fault; 8] = [
-            Fault::Kill,
-            Fault::PowerCut,
-            Fault::PowerCutInCommit,
-            Fault::Offline,
-            Fault::FlakyNetwork,
-            Fault::FlakyDisk,
-            Fault::FeedGap,
-            Fault::LostEvents,
-        ];
-        let faults = [(); 2].map(|()| FAULTS[self.draw_below(FAULTS.len())]);
-        let reader = self.draw_below(LAPTOPS.len());
-        self.world().history.reader = Some(reader);
-        let mut users: Vec<GitUser> = (0..LAPTOPS.len()).map(Some).chain([None]).map(GitUser::new).collect();
-        for _ in 0..ACTS {
-            let (laptop, fault) = (self.draw_below(LAPTOPS.len()), faults[self.draw_below(2)]);
-            if self.world().one_in(4) {
-                self.nemesis.strike(fault, &mut self.laptops[laptop]);
-            }
-            let user = if self.world().one_in(8) { LAPTOPS.len() } else { self.draw_below(LAPTOPS.len()) };
-            users[user].act(&mut self.world());
-            while users[user].is_busy() && !self.world().one_in(12) {
-                users[user].act(&mut self.world());
-            }
-            self.apply_late_transactions(4);
-            for _ in 0..=self.draw_below(3) {
-                self.let_engines_work()?;
-            }
-        }
-        for user in &mut users {
-            while user.is_busy() {
-                user.act(&mut self.world());
-            }
-        }
-        self.apply_late_transactions(1);
-        Ok(())
-    }
-
-    fn apply_late_transactions(&self, odds: u32) {
-        let world = &mut *self.world();
-        while world.one_in(odds)
-            && let Some(transaction) = world.cluster.late_transactions.pop()
-        {
-            let applied = transaction.apply(&mut world.cluster);
-            world.log("FAULT", format_args!("a late transaction arrives: {applied:?}"));
-        }
     }
 
     fn disturb(&mut self) -> Result<(), Violation> {

@@ -9,7 +9,7 @@ use super::eviction::TrashSize;
 use crate::conflict::CopyNames;
 use crate::known_bug::{self, KnownBug};
 use crate::{
-    Clock, Engine, Folder, FolderError, Hash, Identity, Marker, Modified, Name, Stop, Store, StoreError,
+    Base, Clock, Engine, Folder, FolderError, Hash, Identity, Marker, Modified, Name, Stop, Store, StoreError,
 };
 
 /// How many local files one batch reads at a time. Each takes a thread and a buffer.
@@ -101,6 +101,10 @@ impl<'a, S: Sides> Guard<'a, S> {
 
     pub(crate) fn store(&self) -> &'a S::Store {
         &self.sides.engine().store
+    }
+
+    pub(super) fn base(&self) -> &'a Base {
+        &self.sides.engine().base
     }
 
     pub(crate) fn clock(&self) -> &'a S::Clock {

@@ -316,7 +316,7 @@ impl<'a, S: Sides> Session<'a, S> {
         Ok(self.planner.can_advance() || self.feed.is_none() || left != queued && load != Load::Exploring)
     }
 
-    /// Also saves the base. A job may rely on its repository's journal.
+    /// Also saves the base.
     fn start_repository_jobs(&mut self) -> Result<(), Stop> {
         let is_preview = self.purpose == Purpose::Preview;
         let turn = self.planner.plan_repositories(self.now(), self.guard.clock().now(), is_preview);

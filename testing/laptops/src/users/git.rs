@@ -15,6 +15,19 @@ const REPOSITORY: &str = "code/.git";
 /// A path in the repository, and its new content.
 type Write = (String, Option<GitFile>);
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Command {
+    /// `git status` and `git fetch`.
+    Read,
+    Commit,
+    /// Gives up the last commit.
+    Reset,
+    CollectGarbage,
+    Prune,
+    /// `rm -rf .git`
+    Delete,
+}
+
 pub(crate) struct GitUser {
     place: Place,
     writes: VecDeque<Write>,
@@ -44,46 +57,68 @@ impl GitUser {
         !self.writes.is_empty()
     }
 
+    /// Changes one file, for the running command or for a new one.
     pub(crate) fn act(&mut self, world: &mut World) {
         if self.writes.is_empty() {
-            self.begin_command(world);
+            let command = self.draw_command(world);
+            self.begin_command(world, command);
         }
         if let Some((path, file)) = self.writes.pop_front() {
             self.set(world, &format!("{REPOSITORY}/{path}"), file.map(Content::Git));
         }
     }
 
-    fn begin_command(&mut self, world: &mut World) {
-        let is_reader = self.place.is_some() && self.place == world.history.reader;
+    pub(crate) fn run(&mut self, world: &mut World, command: Command) {
+        self.begin_command(world, command);
+        self.finish(world);
+    }
+
+    pub(crate) fn finish(&mut self, world: &mut World) {
+        while self.is_busy() {
+            self.act(world);
+        }
+    }
+
+    fn draw_command(&self, world: &mut World) -> Command {
+        let is_laptop = self.place.is_some();
+        match world.random.random_range(0..80) {
+            _ if is_laptop && self.place == world.history.reader => Command::Read,
+            0..12 => Command::Read,
+            12..28 => Command::Reset,
+            28..34 => Command::CollectGarbage,
+            // In a mount, that could take an object from a laptop's next commit, as it could from another git.
+            34..50 if is_laptop => Command::Prune,
+            50 if is_laptop => Command::Delete,
+            _ => Command::Commit,
+        }
+    }
+
+    fn begin_command(&mut self, world: &mut World, command: Command) {
         let Some(repository) = list_repositories(world, self.place).remove(REPOSITORY) else {
             // Nobody runs `git init` in the remains of a repository.
-            if world.history.commits.is_empty() && !is_reader {
+            if world.history.commits.is_empty() && command == Command::Commit {
                 let commit = self.commit(world, &Repository::default());
                 self.run_locked("index.lock", [write("HEAD", GitFile::Plain)].into_iter().chain(commit));
             }
             return;
         };
         let Some(tip) = repository.find_tip().filter(|_| !repository.is_locked()) else { return };
-        match (
-            if is_reader { 0 } else { world.random.random_range(0..40) },
-            world.history.commits[&tip].parent,
-        ) {
-            (0..6, _) => {
+        match (command, world.history.commits[&tip].parent) {
+            (Command::Read, _) => {
                 let commit = repository.find_staged().unwrap_or(tip);
                 let index = GitFile::Index { commit, refresh: world.ledger.draw_number() };
                 let fetched =
                     write("refs/remotes/origin/main", GitFile::Reference(world.ledger.draw_number()));
                 self.run_locked("index.lock", [write("index", index), fetched]);
             }
-            (6..14, Some(former)) => {
+            (Command::Reset, Some(former)) => {
                 world.history.owed.remove(&tip);
                 self.run_locked("index.lock", write_tip(former));
             }
-            (14..17, _) => self.collect_garbage(world, &repository, tip),
-            // In a mount, that could take an object from a laptop's next commit, as it could from another git.
-            (17..27, _) if self.place.is_some() => self.prune(world, &repository, tip),
-            (27, _) if self.place.is_some() && world.one_in(2) => self.delete(world, tip),
-            _ => {
+            (Command::CollectGarbage, _) => self.collect_garbage(world, &repository, tip),
+            (Command::Prune, _) => self.prune(world, &repository, tip),
+            (Command::Delete, _) => self.delete(world, tip),
+            (Command::Commit | Command::Reset, _) => {
                 let commit = self.commit(world, &repository);
                 self.run_locked("index.lock", commit);
             }

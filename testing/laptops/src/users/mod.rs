@@ -6,6 +6,6 @@ mod local;
 mod remote;
 
 pub(crate) use self::database::DatabaseUser;
-pub(crate) use self::git::GitUser;
+pub(crate) use self::git::{Command, GitUser};
 pub(crate) use self::local::LocalUser;
 pub(crate) use self::remote::RemoteUser;

@@ -2,7 +2,7 @@
 //!
 //! # Invariants
 //! - Nothing is changed before the store has confirmed the state, and the disk has been surveyed under git's locks.
-//! - The planner has saved a journal of all that may be placed. So after a kill, a mixed state is no change, and is received again.
+//! - A journal of all that may be placed is saved first. So after a kill, a mixed state is no change, and is received again.
 //! - Each file is replaced in one step. A file that refers to others comes after them, and objects go when the state is flushed. So
 //!   every reference is valid at every moment.
 //! - Only objects, and removed repositories, go to the trash. The store has had a state that is replaced, and undo keeps it.
@@ -14,12 +14,13 @@ use super::locks::Locks;
 use super::send::Sender;
 use super::survey::Surveyor;
 use super::{Abort, describe_change};
+use crate::base::Notes;
 use crate::batch::trash::Trash;
-use crate::batch::{CHANGED, Failure, Guard, Log, Sides};
+use crate::batch::{CHANGED, Failure, Guard, Halt, Log, Sides};
 use crate::plan::repository::{Ending, Member, Plan};
 use crate::plan::{Agreed, Content, Fact, Synced};
 use crate::sets::git;
-use crate::{Folder, FolderError, Found, Hash, Name, Side, Skip, Store, Trouble, Verb};
+use crate::{Folder, FolderError, Found, Hash, Name, Side, Skip, Stop, Store, Trouble, Verb};
 
 /// Nearly every command that changes a repository takes the lock of one of these.
 const MAIN_FILES: [&str; 2] = ["index", "HEAD"];
@@ -39,6 +40,7 @@ impl<S: Sides> Receiver<'_, S> {
             fetched.sort_by_key(|file| self.rank(&file.member.name));
             let digests = downloads.digest_fetched(&fetched).await?;
             self.guard.folder().flush(&downloads.names).await?;
+            self.save_journal(&digests)?;
             self.lock(&mut locks).await?;
             locks.is_mixed = true;
             self.place_state(&fetched).await?;
@@ -62,6 +64,7 @@ impl<S: Sides> Receiver<'_, S> {
     pub(super) async fn remove(&self) -> Result<Ending, Abort> {
         let (view, mut locks) = (&self.plan.view, Locks::new(self.guard, self.log, &self.plan.survey));
         let emptied = async {
+            self.save_journal(&[])?;
             self.lock(&mut locks).await?;
             self.log.note([Fact::Touched(view.repository.clone())]);
             if let Some(head) = view.find_head().filter(|head| head.here.is_some()) {
@@ -86,6 +89,14 @@ impl<S: Sides> Receiver<'_, S> {
         let folders = all.iter().map(|(name, _)| name).filter(|name| name.is_folder());
         self.remove_folders([&view.repository].into_iter().chain(folders)).await?;
         Ok(Ending::Received(Vec::new()))
+    }
+
+    /// With the digests of what arrives: `git status` may rewrite the index before the rows are saved.
+    fn save_journal(&self, digests: &[(Hash, Hash)]) -> Result<(), Halt> {
+        let mut notes = self.plan.notes.clone();
+        notes.digests.extend(digests.iter().copied());
+        Ok(Notes::save_all(self.guard.base(), &[(self.plan.view.repository.clone(), notes)])
+            .map_err(Stop::Base)?)
     }
 
     fn list_differing(&self) -> impl Iterator<Item = &Member> {

@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use super::compare::Verdict;
 use super::view::{Member, View};
+use crate::base::Notes;
 use crate::plan::row::Here;
 use crate::plan::task::StepError;
 use crate::plan::tree::Tree;
@@ -35,6 +36,8 @@ pub(crate) struct Plan {
     pub(crate) known: Rc<KnownFolders>,
     /// The records that are deleted after the state, with their versions.
     pub(crate) surplus: Vec<(Name, u64)>,
+    /// With the journal for this change.
+    pub(crate) notes: Notes,
 }
 
 /// How a job has ended.

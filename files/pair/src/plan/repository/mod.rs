@@ -115,7 +115,7 @@ impl Repositories {
         }
     }
 
-    /// The notes that have to be saved: after the rows, and before the next job begins.
+    /// The notes that have to be saved. That has to follow the rows, or an empty journal would leave them unexplained.
     pub(crate) fn take_unsaved(&mut self) -> Vec<(Name, Notes)> {
         let take = |(name, repository): (&Name, &mut Repository)| {
             let progress = &mut repository.progress;

@@ -288,11 +288,11 @@ impl Progress {
                 .collect(),
             Verdict::Send | Verdict::Conflict | Verdict::Remove(Side::There) => Vec::new(),
         };
-        self.has_unsaved_notes |= !journal.is_empty();
         self.notes.journal.extend(journal);
         self.set_gate(&view.repository, context, Some(Gate::Closed));
         let surplus = list_surplus(&view, verdict, context);
-        Next::Start(Work::Act(Box::new(Plan { verdict, view, survey, known: self.known.clone(), surplus })))
+        let (known, notes) = (self.known.clone(), self.notes.clone());
+        Next::Start(Work::Act(Box::new(Plan { verdict, view, survey, known, surplus, notes })))
     }
 }
 
