@@ -1,7 +1,8 @@
 //! What every laptop leaves out: the files that desktops and editors make for themselves, and the patterns in `.gossamerignore`.
 //!
 //! # Invariants
-//! - The ignore file cannot ignore itself.
+//! - The conflict copies of the ignore file apply too, because a conflict must not upload what one of its sides has ignored.
+//! - No pattern ignores the ignore file or those copies.
 //! - A pattern ignores a `.git` folder wholly or not at all. One such as `logs/` or `*.idx` would otherwise damage a repository.
 
 use std::io;
@@ -16,6 +17,14 @@ use crate::sets::git;
 pub const IGNORE_FILE: &str = ".gossamerignore";
 /// A longer one is invalid.
 pub const MAX_IGNORE_FILE_BYTES: usize = 1 << 20;
+
+/// What the names of its conflict copies begin with.
+pub(crate) const COPY_PREFIX: &str = ".gossamerignore (conflict, ";
+
+/// Whether a name is the ignore file, or a conflict copy of it.
+pub(crate) fn is_ignore_file(name: &str) -> bool {
+    name == IGNORE_FILE || name.starts_with(COPY_PREFIX) && !name.contains('/')
+}
 
 /// The rules of one version of the ignore file, with the default ones.
 #[derive(Default)]
@@ -45,11 +54,20 @@ impl IgnoreRules {
         IgnoreRules { patterns, fault, exclude }
     }
 
+    /// Adds the rules of the conflict copy with this name.
+    pub(crate) fn add_copy(&mut self, name: &str, copy: IgnoreRules) {
+        self.patterns.extend(copy.patterns);
+        self.exclude = Exclude::of_saved(&self.patterns).unwrap_or_default();
+        if self.fault.is_none() {
+            self.fault = copy.fault.map(|fault| format!("{name}: {fault}"));
+        }
+    }
+
     pub(crate) fn ignores(&self, name: &Name) -> bool {
         if !name.is_folder() && is_ignored_by_default(name.leaf()) {
             return true;
         }
-        if self.patterns.is_empty() || name.as_str() == IGNORE_FILE {
+        if self.patterns.is_empty() || is_ignore_file(name.as_str()) {
             return false;
         }
         self.exclude.fits(git::find_repository(name).unwrap_or(name.as_str()))

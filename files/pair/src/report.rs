@@ -103,6 +103,9 @@ pub enum Trouble {
 /// Why a change that may not be meant waits for the user.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Hold {
+    /// The store has ignore rules that may apply to it.
+    #[error("it waits until {} has been downloaded", crate::IGNORE_FILE)]
+    IgnoreFile,
     /// It was moved on the disk, and the store lacks the new name.
     #[error(
         "it was moved to {to}, and stays in the store until that is synced; if that is refused, move it back"

@@ -103,11 +103,11 @@ impl<'a> Session<'a> {
         {
             reporter.warn_unwatched(&error);
         }
-        protect_state(self.state);
+        protect_state(self.state, None);
         let on_event = |event: Event<'_>| {
             // A repository may have come or gone.
-            if matches!(event, Event::Settled(_)) {
-                protect_state(self.state);
+            if let Event::Settled(report) = &event {
+                protect_state(self.state, Some(report));
             }
             reporter.take(event);
         };

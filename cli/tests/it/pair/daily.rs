@@ -81,6 +81,45 @@ fn the_ignore_file_syncs_first_and_never_deletes() {
     wait_lasting("the last ignored file", || stored("a.log").then_some(()));
 }
 
+/// The rules of both sides apply after a conflict. An order outlasts a change of the rules.
+#[test]
+fn a_conflict_of_the_ignore_file_uploads_nothing_ignored() {
+    let Some(hosts) = Hosts::on_loopback(3) else { return };
+    let (admin, anna, ben) = found(&hosts);
+    let stored = |name: &str| admin.run("h1", &["stat", &format!("family/docs/{name}")]).code == 0;
+    ben.write(".gossamerignore", "build/\n");
+    ben.write("plan", "plan");
+    ben.sync();
+    anna.write(".gossamerignore", "secrets/\n");
+    [&anna, &ben].into_iter().for_each(|laptop| laptop.write("secrets/key", "key"));
+    anna.pair("family/docs/").exit(4);
+    ben.sync();
+    assert!(!stored("secrets/key"));
+
+    anna.sh("cd docs; rm -r plan secrets .gossamerignore*").ok();
+    anna.pair("--yes").ok();
+    ben.sh("rm -r docs/secrets").ok();
+    ben.pair("--yes").ok();
+    assert!(!stored("plan") && ben.read("plan").is_none());
+}
+
+/// Its device number does not show it.
+#[test]
+fn unmounting_a_bind_mount_deletes_nothing() {
+    if lacks(&[Need::Mount]) {
+        return;
+    }
+    let Some(hosts) = Hosts::on_loopback(3) else { return };
+    let (admin, anna, _ben) = found(&hosts);
+    ["plan", "note", "photos/one"].into_iter().for_each(|name| anna.write(name, name));
+    anna.sync();
+    anna.sh("mv docs/photos photos; mkdir docs/photos").ok();
+    let mounted = "unshare --mount sh -c 'mount --bind photos docs/photos && gossamer pair docs'";
+    anna.sh(mounted).fails(1, "it is a mount point");
+    assert_ne!(anna.pair("").code, 0);
+    admin.run("h1", &["stat", "family/docs/photos/one"]).ok();
+}
+
 /// The oldest files go first: for the bound, and for a download.
 #[test]
 fn the_trash_has_a_bound_and_restores_without_overwriting() {
@@ -98,6 +137,10 @@ fn the_trash_has_a_bound_and_restores_without_overwriting() {
     }
     anna.sh("rm -r docs/old").ok();
     anna.sync();
+    ben.sync();
+    // A save that was under way may still write to them.
+    assert!(ben.trash().len() > 3);
+    std::thread::sleep(std::time::Duration::from_secs(10));
     ben.sync();
     let trash = ben.pair("--trash --json").ok().json();
     assert_eq!(Vec::from_iter(trash.iter().map(|file| &file["name"])), ["poster", "poster", "old/note"]);

@@ -9,7 +9,8 @@ use super::eviction::TrashSize;
 use crate::conflict::CopyNames;
 use crate::known_bug::{self, KnownBug};
 use crate::{
-    Base, Clock, Engine, Folder, FolderError, Hash, Identity, Marker, Modified, Name, Stop, Store, StoreError,
+    Base, Clock, Engine, Folder, FolderError, Hash, Identity, Marker, Modified, Name, Order, Stop, Store,
+    StoreError,
 };
 
 /// How many local files one batch reads at a time. Each takes a thread and a buffer.
@@ -40,8 +41,8 @@ pub(crate) enum Halt {
     Stop(Stop),
     /// The store has gone back in time, so the plan is void.
     Restored,
-    /// Other names take part from now on, so the plan is void.
-    IgnoreFileChanged,
+    /// Other names take part from now on, so the plan is void. The next session takes over the order that is not carried out yet.
+    IgnoreFileChanged(Option<Order>),
 }
 
 impl From<Stop> for Halt {

@@ -26,11 +26,12 @@ pub(crate) use self::log::{CHANGED, Failure};
 use self::outbound::Outbound;
 pub(crate) use self::repository::run_job as run_repository_job;
 use self::trash::Trash;
-pub(crate) use self::trash::{Review, prepare_state_folder};
+pub(crate) use self::trash::{Review, TRASH_DELAY, prepare_state_folder};
+use crate::ignore::is_ignore_file;
 use crate::known_bug::{self, KnownBug};
 use crate::plan::{Fact, Lane, Task};
 use crate::sets::Databases;
-use crate::{Folder, IGNORE_FILE, Side, Stop};
+use crate::{Folder, Side, Stop};
 
 /// How many tasks are checked against their sets at a time.
 const MAX_CHECKS: usize = 16;
@@ -71,7 +72,7 @@ async fn admit_tasks<'t, S: Sides>(guard: &Guard<'_, S>, log: &Log, tasks: &'t [
             return None;
         }
         // Deleting an invalid ignore file is one way to correct it.
-        let is_remedy = task.name.as_str() == IGNORE_FILE && task.step.is_deletion();
+        let is_remedy = is_ignore_file(task.name.as_str()) && task.step.is_deletion();
         if task.step.side() == Some(Side::There) && !is_remedy {
             log.check(&task.name, guard.folder().check_ignore_file().map_err(Failure::from))?;
         }

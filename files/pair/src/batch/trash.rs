@@ -6,6 +6,7 @@
 //! - A file is read when it arrives, whenever its stamp has changed, and before it expires.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use super::log::Log;
 use super::{Guard, Sides};
@@ -16,6 +17,8 @@ use crate::sets::git;
 use crate::trash::{Label, read_day, trash_folder};
 use crate::{Folder, FolderError, Found, Hash, Name, STATE_FOLDER, Side, Stamp, Verb};
 
+/// When a file in the trash is looked at for the second time. A save that was under way has ended by then.
+pub(crate) const TRASH_DELAY: Duration = Duration::from_secs(10);
 /// Files stay for 30 whole days after the one on which they came.
 const KEPT_SECONDS: i64 = 31 * 24 * 60 * 60;
 /// A download whose name begins like this outlasts its run. See `repository/download.rs`.

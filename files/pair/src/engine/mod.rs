@@ -90,14 +90,20 @@ impl<F: Folder, S: Store<File = F::File>, C: Clock> Engine<F, S, C> {
         orders: &mut mpsc::Receiver<Order>,
         on_event: &dyn Fn(Event<'_>),
     ) -> Result<Report, Stop> {
-        let (mut restores, mut join) = (0, None);
+        let (mut restores, mut join, mut unfinished) = (0, None, None);
         while restores < MAX_SESSIONS {
-            let run = async { Session::begin(self, purpose, join, on_event).await?.run(orders).await };
+            let run = async {
+                let mut session = Session::begin(self, purpose, join, on_event).await?;
+                if let Some(order) = unfinished.take() {
+                    session.take_order(order);
+                }
+                session.run(orders).await
+            };
             match Box::pin(run).await {
                 Ok(report) => return Ok(report),
                 Err(Halt::Stop(stop)) => return Err(stop),
                 Err(Halt::Restored) => (restores, join) = (restores + 1, Some(Join::RestoredStore)),
-                Err(Halt::IgnoreFileChanged) => join = None,
+                Err(Halt::IgnoreFileChanged(order)) => (join, unfinished) = (None, order),
             }
         }
         Err(StoreError::Unreachable("the cluster is restored again and again".to_owned()).into())

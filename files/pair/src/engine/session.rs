@@ -21,9 +21,9 @@ use super::ledger::Ledger;
 use super::listing::{Listing, follow_change, list_store};
 use super::walk::Walk;
 use crate::base::Notes;
-use crate::batch::{self, Guard, Halt, Review, Sides};
+use crate::batch::{self, Guard, Halt, Review, Sides, TRASH_DELAY};
 use crate::known_bug::{self, KnownBug};
-use crate::plan::{Fact, Here, Lane, Load, Planner, Step, Task, There, find_ignore_file};
+use crate::plan::{Fact, Here, Lane, Load, Planner, Step, Task, There, find_ignore_files};
 use crate::{
     Clock, Event, Feed, Folder, IGNORE_FILE, Join, Mode, Name, Order, Report, Side, Stamp, Stop, Store,
     StoreError, Touched,
@@ -31,8 +31,6 @@ use crate::{
 
 /// How often both sides are read anew, for new rights and for changes that the system does not report.
 const REFRESH_PERIOD: Duration = Duration::from_secs(600);
-/// When a file in the trash is looked at for the second time. A save that was under way has ended by then.
-const TRASH_DELAY: Duration = Duration::from_secs(10);
 /// How often a watch that has work reports its troubles.
 const TROUBLE_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -60,8 +58,8 @@ pub(super) struct Session<'a, S: Sides> {
     has_news: bool,
     /// When troubles are reported next, unless the pair settles.
     troubles_at: Duration,
-    /// The ignore file as it was when its rules were read. `None` if they have to be read.
-    ignore_file: Option<Here>,
+    /// The ignore files as they were when their rules were read. `None` if these have to be read.
+    ignore_files: Option<Vec<Here>>,
 }
 
 impl<'a, S: Sides> Session<'a, S> {
@@ -109,7 +107,7 @@ impl<'a, S: Sides> Session<'a, S> {
             trashed: None,
             has_news: true,
             troubles_at: Duration::ZERO,
-            ignore_file: None,
+            ignore_files: None,
         })
     }
 
@@ -168,7 +166,7 @@ impl<'a, S: Sides> Session<'a, S> {
         self.guard.clock().uptime()
     }
 
-    fn take_order(&mut self, order: Order) {
+    pub(super) fn take_order(&mut self, order: Order) {
         self.has_news = true;
         match order {
             Order::Refresh => self.feed = None,
@@ -241,7 +239,7 @@ impl<'a, S: Sides> Session<'a, S> {
         }
         self.ledger.join_copy(&mut self.planner);
         self.planner.refresh(refused);
-        self.ignore_file = None;
+        self.ignore_files = None;
         (self.feed, self.refresh_at, self.has_news) = (Some(feed), self.now() + REFRESH_PERIOD, true);
         self.guard.store.index = index;
         if self.purpose != Purpose::Preview && !self.jobs.is_reviewing() {
@@ -271,13 +269,13 @@ impl<'a, S: Sides> Session<'a, S> {
 
     /// Ends the session if the rules have changed. The next one drops the rows of ignored names, so no deletion follows from their absence.
     async fn follow_ignore_file(&mut self) -> Result<(), Halt> {
-        let found = find_ignore_file(&self.planner.tree);
-        if found.is_some() && found != self.ignore_file {
-            self.ignore_file = found;
+        let found = find_ignore_files(&self.planner.tree);
+        if found.is_some() && found != self.ignore_files {
+            self.ignore_files = found;
             if self.guard.folder().reload_ignore_file().await {
                 self.take_outcomes()?;
                 self.save()?;
-                return Err(Halt::IgnoreFileChanged);
+                return Err(Halt::IgnoreFileChanged(self.planner.unfinished_order()));
             }
         }
         if let Err(trouble) = self.guard.folder().check_ignore_file() {

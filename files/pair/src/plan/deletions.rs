@@ -23,6 +23,7 @@ const LONGEST_WAIT: Duration = Duration::from_secs(60);
 const LARGE_PAIR_FILES: u64 = 20;
 
 /// Deletions without a quiet time between them.
+#[derive(Clone, Copy)]
 struct Burst {
     files_before: u64,
     /// The files that were let through because they had waited too long.
@@ -46,7 +47,7 @@ pub(super) struct Deletions {
     /// If only the deletions in this folder are held.
     pub(super) held_folder: Option<Name>,
     /// Those that wait outside it.
-    unheld: BTreeSet<Name>,
+    outside: BTreeSet<Name>,
 }
 
 impl Deletions {
@@ -54,9 +55,13 @@ impl Deletions {
         self.permitted.contains(name)
     }
 
+    pub(super) fn has_permitted(&self) -> bool {
+        !self.permitted.is_empty()
+    }
+
     /// Whether some wait for time to pass.
     pub(super) fn is_pending(&self) -> bool {
-        !self.is_held && !self.waiting.is_empty() || !self.unheld.is_empty()
+        !self.is_held && !self.waiting.is_empty() || !self.outside.is_empty()
     }
 
     pub(super) fn find_inode(&self, inode: u64) -> Option<&Name> {
@@ -64,7 +69,7 @@ impl Deletions {
     }
 
     pub(super) fn list_held(&self) -> Vec<Name> {
-        let is_held = |name: &&Name| self.is_held && !name.is_folder() && !self.unheld.contains(*name);
+        let is_held = |name: &&Name| self.is_held && !name.is_folder() && !self.outside.contains(*name);
         self.waiting.keys().filter(is_held).cloned().collect()
     }
 
@@ -78,11 +83,12 @@ impl Deletions {
         if !self.is_pending() {
             self.waiting_since = now;
         }
+        let is_first = self.waiting_files == 0 || self.held_folder.is_some() && self.outside.is_empty();
         if self.held_folder.as_ref().is_some_and(|folder| !name.as_str().starts_with(folder.as_str())) {
-            self.unheld.insert(name.clone());
+            self.outside.insert(name.clone());
         }
         if let Some((fingerprint, inode)) = file {
-            if self.waiting_files == 0 && self.is_quiet(now) {
+            if is_first && self.is_quiet(now) {
                 self.burst = None;
             }
             self.burst
@@ -97,7 +103,7 @@ impl Deletions {
 
     pub(super) fn remove(&mut self, name: &Name) {
         self.permitted.remove(name);
-        self.unheld.remove(name);
+        self.outside.remove(name);
         if let Some(Some((fingerprint, inode))) = self.waiting.remove(name) {
             self.waiting_files -= 1;
             self.contents.remove(fingerprint, name);
@@ -130,10 +136,10 @@ impl Deletions {
             self.held_folder.as_ref().is_some_and(|folder| self.list_files(folder).next().is_none());
         if is_folder_back || self.waiting_files == 0 {
             (self.is_held, self.held_folder) = (false, None);
-            self.unheld.clear();
+            self.outside.clear();
         }
         if self.is_held || self.waiting.is_empty() {
-            return self.judge_unheld(tree);
+            return self.judge_outside(is_over);
         }
         let mut burst = self.burst.take();
         if let Some(burst) = &mut burst {
@@ -154,10 +160,11 @@ impl Deletions {
                 if is_over && let Some(folder) = self.find_vanished_folder(tree) {
                     let outside =
                         self.waiting.keys().filter(|name| !name.as_str().starts_with(folder.as_str()));
-                    self.unheld = outside.cloned().collect();
+                    self.outside = outside.cloned().collect();
                     self.held_folder = Some(folder);
                 }
-                return self.judge_unheld(tree);
+                self.burst = Some(*burst);
+                return self.judge_outside(is_over);
             }
             burst.released_files += lost_files;
         }
@@ -169,7 +176,7 @@ impl Deletions {
     /// Holds all that wait, if files are among them.
     pub(super) fn hold_all(&mut self) {
         (self.is_held, self.held_folder) = (self.waiting_files > 0, None);
-        self.unheld.clear();
+        self.outside.clear();
     }
 
     fn list_files<'a>(&'a self, folder: &'a Name) -> impl Iterator<Item = &'a Name> {
@@ -192,11 +199,16 @@ impl Deletions {
     }
 
     /// Permits and returns the deletions beside a held folder, or holds them too.
-    fn judge_unheld(&mut self, tree: &Tree) -> Vec<Name> {
-        let names = mem::take(&mut self.unheld);
+    fn judge_outside(&mut self, is_over: bool) -> Vec<Name> {
+        let names = mem::take(&mut self.outside);
         let files = names.iter().filter(|name| !name.is_folder()).count() as u64;
-        let files_beside = tree.files.saturating_sub(self.waiting_files - files);
-        if files * 2 > files_beside {
+        let held_files = self.waiting_files - files;
+        let is_doubtful = self.burst.as_mut().is_some_and(|burst| {
+            burst.released_files += files;
+            files > 0 && burst.released_files * 2 > burst.files_before.saturating_sub(held_files)
+        });
+        self.burst.take_if(|_| is_over);
+        if is_doubtful {
             self.hold_all();
             return Vec::new();
         }

@@ -28,7 +28,7 @@ mod tree;
 mod troubles;
 mod work_queue;
 
-pub(crate) use self::ignore_file::find_ignore_file;
+pub(crate) use self::ignore_file::find_ignore_files;
 pub(crate) use self::marks::{Mark, MarkChange};
 pub(crate) use self::planner::{Load, Planner};
 pub(crate) use self::row::{Agreed, Content, Here, Local, Synced, There};

@@ -27,7 +27,7 @@ const MAX_CANDIDATES: usize = 8;
 const MAX_ATTEMPTS: u32 = 2;
 
 /// What is done instead of a step.
-pub(super) enum Detour {
+pub(super) enum Alternative {
     Task(Box<Task>),
     /// The other names of the move may not be ready yet.
     Wait,
@@ -46,12 +46,12 @@ impl MovedEdits {
         name: &Name,
         step: &Step,
         has_waited: bool,
-    ) -> Option<Detour> {
+    ) -> Option<Alternative> {
         if git::find_repository(name).is_some() || known_bug::is_back(KnownBug::EditStranded) {
             return None;
         }
         let row = tree.row(name.as_str());
-        let wait = || (!has_waited).then_some(Detour::Wait);
+        let wait = || (!has_waited).then_some(Alternative::Wait);
         match (step, row.synced()) {
             (Step::Put { condition: Condition::IfAbsent, .. }, Some(_)) => {
                 let edit = LocalEdit::find(tree, name)?;
@@ -69,7 +69,7 @@ impl MovedEdits {
             (Step::Put { local, condition: Condition::IfAbsent, .. }, None) => {
                 let (former, task) = move_stored_edit(tree, name, *local)?;
                 match task.step {
-                    Step::Hash(_) => Some(Detour::Task(Box::new(task))),
+                    Step::Hash(_) => Some(Alternative::Task(Box::new(task))),
                     _ => self.attempt(former, Some(task)),
                 }
             }
@@ -87,11 +87,11 @@ impl MovedEdits {
         }
     }
 
-    fn attempt(&mut self, former: &Name, task: Option<Task>) -> Option<Detour> {
+    fn attempt(&mut self, former: &Name, task: Option<Task>) -> Option<Alternative> {
         let task = task?;
         let attempts = self.attempts.entry(former.clone()).or_default();
         *attempts += 1;
-        (*attempts <= MAX_ATTEMPTS).then(|| Detour::Task(Box::new(task)))
+        (*attempts <= MAX_ATTEMPTS).then(|| Alternative::Task(Box::new(task)))
     }
 
     /// Notes that a name has a new base.

@@ -1,17 +1,17 @@
 //! Holds back the files of a backup that was put over the folder, as by `tar x` or `rsync -a`. To the base, they look like edits.
 //!
-//! Three signs are read from the stamps:
+//! Three properties are read from the stamps:
 //!
 //! | a file is | if |
 //! |---|---|
 //! | *rewritten* | it was changed, but its modification time has not advanced |
 //! | *backdated* | it is rewritten, with other content and an earlier time |
-//! | *imported* | it is new or edited, and its modification time lies well before that change |
+//! | *copied in* | it is new or edited, and its modification time lies well before that change |
 //!
 //! One backdated file is what `cp -p` or `mv` leaves. It is a restore if several files were rewritten at about the same time.
 //!
 //! # Invariants
-//! - The backdated and imported files of a restore are not sent, not even as conflict copies, until the user decides.
+//! - The files of a restore that are backdated or copied in are not sent, not even as conflict copies, until the user decides.
 //! - The store may never have had their content, so they never go to the trash.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -137,6 +137,13 @@ pub(super) enum Verdict {
     Reject(Step),
 }
 
+/// What the files that have waited turn out to be.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Finding {
+    Edits,
+    Restore,
+}
+
 #[derive(Default)]
 pub(super) struct OldFiles {
     waiting: BTreeSet<Name>,
@@ -199,24 +206,29 @@ impl OldFiles {
             .then(|| if self.is_quiet(now) { overdue_at } else { overdue_at.min(self.last_at + QUIET) })
     }
 
-    /// Marks or permits the files that wait, and has them planned anew. Says whether they are a restore.
-    pub(super) fn judge(&mut self, tree: &mut Tree) -> bool {
+    /// Marks or permits the files that wait, and has them planned anew.
+    pub(super) fn judge(&mut self, tree: &mut Tree) -> Finding {
         let mut names = mem::take(&mut self.waiting);
-        let describe = |name: &Name| {
-            let row = tree.row(name.as_str());
-            let stamp = find_spread(&row, &decide_step(tree, name))?.file.stamp;
-            let near = tree.rewritten.count_near(stamp);
-            let is_many = near >= RESTORE_FILES || near >= 2 && near as u64 * 2 > tree.files;
-            is_suspect(tree, name, &row, stamp)
-                .then(|| (name.clone(), stamp, is_many, is_backdated(&row, stamp)))
-        };
-        let suspects: Vec<_> = names.iter().filter_map(describe).collect();
         // A restore that takes long goes on after its first files are held.
         let has_begun = tree.marks.list(Mark::OldFile).next().is_some();
-        let is_restore =
-            suspects.iter().any(|(_, _, is_many, is_backdated)| *is_many && (*is_backdated || has_begun));
-        for (name, stamp, ..) in suspects {
-            if is_restore {
+        let mut finding = Finding::Edits;
+        let mut suspects = Vec::new();
+        for name in &names {
+            let row = tree.row(name.as_str());
+            let Some(local) = find_spread(&row, &decide_step(tree, name)) else { continue };
+            let stamp = local.file.stamp;
+            if !is_suspect(tree, name, &row, stamp) {
+                continue;
+            }
+            let near = tree.rewritten.count_near(stamp);
+            let is_many = near >= RESTORE_FILES || near >= 2 && near as u64 * 2 > tree.files;
+            if is_many && (has_begun || is_backdated(&row, stamp)) {
+                finding = Finding::Restore;
+            }
+            suspects.push((name.clone(), stamp));
+        }
+        for (name, stamp) in suspects {
+            if finding == Finding::Restore {
                 tree.marks.set(Mark::OldFile, &name, encode_time(stamp));
             } else {
                 tree.rewritten.remove(&name, stamp);
@@ -224,7 +236,7 @@ impl OldFiles {
             }
         }
         tree.changed.append(&mut names);
-        is_restore
+        finding
     }
 
     /// Has the held files sent, or replaced by what the store has.
@@ -254,9 +266,9 @@ impl OldFiles {
 }
 
 fn is_suspect(tree: &Tree, name: &Name, row: &Row, stamp: Stamp) -> bool {
-    let is_imported = || {
+    let is_copied_in = || {
         let is_older = nanos(stamp.modified) + SAVE_NS < stamp.changed_ns.into();
         is_older && tree.rewritten.count_near(stamp) >= 2
     };
-    (is_backdated(row, stamp) || is_imported()) && !is_renamed(tree, name, stamp)
+    (is_backdated(row, stamp) || is_copied_in()) && !is_renamed(tree, name, stamp)
 }

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::decide::decide_step;
-use super::ignore_file::choose_next;
+use super::ignore_file::{choose_next, lacks_rules};
 use super::last_copy_guard::{LastCopyGuard, Precaution};
 use super::marks::Mark;
-use super::old_files::{OldFiles, Verdict};
+use super::old_files::{Finding, OldFiles, Verdict};
 use super::renames::Renames;
 use super::repository::{Context, Repositories, Turn};
 use super::row::{Agreed, Here, There};
@@ -15,6 +15,7 @@ use super::task::{Fact, Step, StepError, Task};
 use super::tree::Tree;
 use super::work_queue::{Lane, WorkQueue};
 use super::{half_moves, mount_points, open_editors};
+use crate::ignore::is_ignore_file;
 use crate::{Hold, Mode, Modified, Name, Order, Report, Side, Trouble, sets};
 
 const SIDES: [Side; 2] = [Side::Here, Side::There];
@@ -49,6 +50,10 @@ pub(crate) struct Planner {
     /// Since the last listing. Until then, a deletion that it has shown may still wait for its confirmation, and an order would miss it.
     has_explored: bool,
     order: Option<Order>,
+    /// Deletions that an order has permitted have yet to begin.
+    has_ordered_deletions: bool,
+    /// Names are held until the ignore file has arrived.
+    awaits_rules: bool,
 }
 
 impl Planner {
@@ -72,6 +77,8 @@ impl Planner {
             files_at_listing: None,
             has_explored: false,
             order: None,
+            has_ordered_deletions: false,
+            awaits_rules: false,
         }
     }
 
@@ -82,6 +89,11 @@ impl Planner {
     /// Takes the user's decision about the deletions.
     pub(crate) fn take_order(&mut self, order: Order) {
         self.order = Some(order);
+    }
+
+    /// The order that would be lost if this plan were dropped.
+    pub(crate) fn unfinished_order(&self) -> Option<Order> {
+        self.order.or_else(|| self.has_ordered_deletions.then_some(Order::Delete))
     }
 
     /// Notes that both sides have been read anew, which gives every name another chance.
@@ -123,6 +135,11 @@ impl Planner {
                 .unsorted
                 .extend(self.work_queue.troubles.take_where(|trouble| *trouble == Trouble::Twin));
         }
+        if self.awaits_rules && !lacks_rules(&self.tree) {
+            self.awaits_rules = false;
+            let held = self.work_queue.troubles.take_where(|it| *it == Trouble::Held(Hold::IgnoreFile));
+            self.work_queue.unsorted.extend(held);
+        }
         self.sort_changes(now);
         let is_timeless = self.mode == Mode::Once;
         let has_news =
@@ -140,7 +157,7 @@ impl Planner {
         let is_due = is_idle(self) && (is_timeless || self.old_files.is_quiet(now));
         if self.old_files.is_pending() && (is_due || !is_timeless && self.old_files.is_overdue(now)) {
             // A restore may also have deleted what is newer than its backup.
-            if self.old_files.judge(&mut self.tree) {
+            if self.old_files.judge(&mut self.tree) == Finding::Restore {
                 self.work_queue.deletions_mut(Side::There).hold_all();
             }
             self.sort_changes(now);
@@ -172,6 +189,9 @@ impl Planner {
             self.tree.marks.set_only(Mark::of_held(side), held_folder);
         }
         self.sort_changes(now);
+        let has_permitted = SIDES.into_iter().any(|side| self.work_queue.deletions(side).has_permitted());
+        self.has_ordered_deletions =
+            has_permitted && (self.has_ordered_deletions || order == Some(Order::Delete));
     }
 
     /// Takes the order once all that it concerns is known, and carries out what is no deletion.
@@ -223,6 +243,12 @@ impl Planner {
             if is_forbidden || matches!(step, Step::Rest | Step::Wait | Step::Skip(_)) {
                 // A change above it has given it another step since it was sorted.
                 self.work_queue.sort_name(&self.tree, &name, self.tree.files, now);
+                continue;
+            }
+            if step.side() == Some(Side::There) && !is_ignore_file(name.as_str()) && lacks_rules(&self.tree) {
+                self.awaits_rules = true;
+                self.work_queue.remove(&name);
+                self.work_queue.troubles.insert(&name, Trouble::Held(Hold::IgnoreFile), now);
                 continue;
             }
             let Some(mut task) = self.make_task(name, step, now) else { continue };

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::contents::Fingerprint;
 use super::decide::decide_step;
-use super::moved_edits::{Detour, MovedEdits};
+use super::moved_edits::{Alternative, MovedEdits};
 use super::repository;
 use super::row::{Here, Local, Row};
 use super::task::{Source, Step, Task};
@@ -49,8 +49,8 @@ impl Renames {
     ) -> Option<Task> {
         let has_waited = self.resumed.remove(&name);
         match self.moved_edits.check_step(tree, &name, &step, has_waited) {
-            Some(Detour::Task(task)) => return Some(*task),
-            Some(Detour::Wait) => {
+            Some(Alternative::Task(task)) => return Some(*task),
+            Some(Alternative::Wait) => {
                 self.defer(name, now);
                 return None;
             }

@@ -252,6 +252,10 @@ fn perturbed_trees_converge_and_lose_nothing() {
         let is_replaced_by_edit = |name: &Name, content: u64| {
             let formers =
                 base.iter().filter(|(former, old)| **old == content && former.leaf() == name.leaf());
+            let formers = formers.filter(|(former, _)| {
+                let verb = Verb::Move { from: (*former).clone() };
+                trial.actions.iter().any(|action| action.name == *name && action.verb == verb)
+            });
             let mut edits = formers.flat_map(|(former, _)| [here.get(former), there.get(former)]).flatten();
             edits.any(|edit| *edit != content && end.get(name) == Some(edit))
         };
@@ -347,6 +351,58 @@ fn many_deletions_are_held_until_the_user_decides() {
         (emptied.planner.report().held_here.len(), emptied.read_side(Side::Here)),
         (3, numbered(0..9))
     );
+}
+
+/// The store is not changed while the download of its rules fails.
+#[test]
+fn uploads_wait_for_the_ignore_file() {
+    let random = &mut SmallRng::seed_from_u64(0);
+    let (secret, rules) = (("secret".to_owned(), 1), (crate::IGNORE_FILE.to_owned(), 2));
+    let mut trial = begin(Mode::Once, &Files::new(), &files([secret.clone()]), &files([rules.clone()]));
+    trial.planner.plan(Load::Idle, Duration::ZERO);
+    let claimed =
+        Vec::from_iter(trial.planner.take_batch(Lane::Small, Duration::ZERO).into_iter().map(|it| it.name));
+    assert_eq!(claimed, [name(&rules.0)]);
+    let failure = Fact::Failed(name(&rules.0), StepError::Trouble(crate::Trouble::Failed("full".to_owned())));
+    trial.planner.finish_batch(claimed, vec![failure], Duration::ZERO);
+    trial.run(random, 0);
+    assert_eq!((trial.actions.len(), trial.planner.report().unsynced.len()), (0, 2));
+
+    trial.planner.tree.changed.insert(name(&rules.0));
+    trial.run(random, 0);
+    assert_eq!(trial.read_side(Side::There), files([secret, rules]));
+}
+
+/// Beside a held folder, neither a slow deletion nor new files make a loss look smaller.
+#[test]
+fn deletions_beside_a_held_folder_are_judged_as_a_whole() {
+    let random = &mut SmallRng::seed_from_u64(0);
+    let loose =
+        |numbers: std::ops::Range<u64>| numbers.map(|number| (format!("loose{number}"), number + 1000));
+    let all = files((0..200).map(|number| (format!("build/{number}"), number + 1)).chain(loose(0..100)));
+    let hold_folder = |random: &mut SmallRng| {
+        let mut trial = begin(Mode::Watch, &all, &files(loose(0..100)), &all);
+        [0, 5].into_iter().for_each(|now_s| trial.run(random, now_s));
+        assert_eq!(trial.planner.report().held_there.len(), 200);
+        trial
+    };
+    let count_kept = |trial: &Trial| {
+        let there = trial.read_side(Side::There);
+        loose(0..100).filter(|(text, _)| there.contains_key(text.as_str())).count()
+    };
+
+    let mut slow = hold_folder(random);
+    for deleted in 1..=90 {
+        slow.see_here(&files(loose(deleted..100)));
+        slow.run(random, 100 + 4 * deleted);
+    }
+    slow.run(random, 1000);
+    assert!(count_kept(&slow) >= 50, "{}", count_kept(&slow));
+
+    let mut replaced = hold_folder(random);
+    replaced.see_here(&files(loose(100..300)));
+    [100, 105, 110].into_iter().for_each(|now_s| replaced.run(random, now_s));
+    assert_eq!(count_kept(&replaced), 100);
 }
 
 /// Other deletions pass a held folder, until they are most of the rest.

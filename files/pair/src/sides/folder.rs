@@ -1,5 +1,7 @@
 //! The local side of a pair.
 
+use std::collections::BTreeSet;
+
 use gossamer_client::{Attributes, Modified};
 use gossamer_proto::hash::Hash;
 
@@ -162,6 +164,17 @@ pub trait Folder {
 
     /// Whether another program has a file open, as far as the system tells. This may be slow.
     async fn is_open(&self, name: &Name) -> Result<bool, FolderError>;
+
+    /// Those of these files that are [open](Folder::is_open). A disk that tells its size asks the system once for all of them.
+    async fn find_open(&self, names: &[Name]) -> BTreeSet<Name> {
+        let mut open = BTreeSet::new();
+        for name in names {
+            if self.is_open(name).await == Ok(true) {
+                open.insert(name.clone());
+            }
+        }
+        open
+    }
 
     /// Renames a file in one step, and **never replaces** anything: then it fails with [`FolderError::Occupied`].
     async fn rename(&self, from: &Name, to: &Name) -> Result<(), FolderError>;

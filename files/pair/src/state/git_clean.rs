@@ -5,6 +5,7 @@
 //!
 //! # Invariants
 //! - Colleagues can write all of `.git`. So no link and no `gitdir:` file is followed, and git is not run.
+//! - `info/exclude` is created only in a repository that is synced. In another, it may be yet to arrive, and would then conflict.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -14,7 +15,7 @@ use gossamer_sync::Pattern;
 use gossamer_world::text_file;
 
 use super::StateFolder;
-use crate::STATE_FOLDER;
+use crate::{Report, STATE_FOLDER};
 
 /// The empty repository in the state folder.
 pub(super) const NESTED_REPOSITORY: &str = ".git";
@@ -24,9 +25,11 @@ const EXCLUDE_LINE: &str = "/.gossamer-pair/";
 const MAX_LIST_BYTES: usize = 1 << 20;
 
 /// Makes or removes the nested repository, as the folder needs it now. Call it only while no batch runs. A failure holds up no sync.
-pub fn protect_state(state: &StateFolder) {
+///
+/// `settled` is the report of the pair, unless it has yet to sync.
+pub fn protect_state(state: &StateFolder, settled: Option<&Report>) {
     let nested = state.path(NESTED_REPOSITORY);
-    let done = match exclude_state(state.root()) {
+    let done = match exclude_state(state.root(), settled) {
         Ok(true) => make_repository(&nested),
         _ if nested.exists() => fs::remove_dir_all(&nested),
         excluded => excluded.map(drop),
@@ -37,14 +40,19 @@ pub fn protect_state(state: &StateFolder) {
 }
 
 /// Says whether the folder is a repository that now ignores the state folder.
-fn exclude_state(root: &Path) -> io::Result<bool> {
+fn exclude_state(root: &Path, settled: Option<&Report>) -> io::Result<bool> {
     let git = root.join(".git");
     if !is_folder(&git) || !git.join("HEAD").is_file() || is_included(&read_list(&root.join(".gitignore"))?) {
         return Ok(false);
     }
     let info = git.join("info");
-    make_folder(&info)?;
     let path = info.join("exclude");
+    let is_synced =
+        settled.is_some_and(|report| report.unsynced.iter().all(|left| !left.name.starts_with(".git/")));
+    if !is_synced && !path.exists() {
+        return Ok(false);
+    }
+    make_folder(&info)?;
     let list = read_list(&path)?;
     if !list.lines().any(|line| line == EXCLUDE_LINE) {
         let start = if list.is_empty() || list.ends_with('\n') { "" } else { "\n" };
@@ -87,4 +95,22 @@ fn make_folder(path: &Path) -> io::Result<()> {
 
 fn is_folder(path: &Path) -> bool {
     fs::symlink_metadata(path).is_ok_and(|found| found.is_dir())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Trouble, Unsynced};
+
+    #[test]
+    fn a_half_fetched_repository_gets_no_new_file() {
+        let dir = tempfile::tempdir().unwrap();
+        make_repository(&dir.path().join(".git")).unwrap();
+        let unsynced = vec![Unsynced { name: ".git/".to_owned(), trouble: Trouble::Restless }];
+        for settled in [None, Some(&Report { unsynced, ..Report::default() })] {
+            assert!(!exclude_state(dir.path(), settled).unwrap() && !dir.path().join(".git/info").exists());
+        }
+        assert!(exclude_state(dir.path(), Some(&Report::default())).unwrap());
+        assert!(exclude_state(dir.path(), None).unwrap());
+    }
 }

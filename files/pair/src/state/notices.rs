@@ -46,7 +46,8 @@ struct Notice {
 enum Told {
     Never,
     Once,
-    Enough,
+    /// It is not told again.
+    Done,
 }
 
 /// The content of one notification.
@@ -66,7 +67,7 @@ impl Notice {
             Told::Never if self.waiting => WAIT_GRACE_MS,
             Told::Never => FAILURE_GRACE_MS,
             Told::Once => REMINDER_MS,
-            Told::Enough => return false,
+            Told::Done => return false,
         };
         // The clock may have been set back.
         self.why.is_some() && now_ms.abs_diff(self.since_ms) >= delay_ms
@@ -91,7 +92,7 @@ impl Notices {
                 *notice = new;
             }
             if left.skipped && notice.told == Told::Once {
-                notice.told = Told::Enough;
+                notice.told = Told::Done;
             }
             notice.why = Some(left.why.clone());
         }
@@ -132,7 +133,7 @@ impl Notices {
         self.repeats = if new.is_some() { 0 } else { self.repeats.saturating_add(1) };
         self.last_told_ms = now_ms;
         for notice in self.names.values_mut().filter(|notice| notice.is_due(now_ms)) {
-            notice.told = if notice.told == Told::Never { Told::Once } else { Told::Enough };
+            notice.told = if notice.told == Told::Never { Told::Once } else { Told::Done };
             notice.since_ms = now_ms;
         }
         Some(taken)

@@ -14,6 +14,7 @@ use super::steps::Presence;
 use super::view::{View, is_unknown_here};
 use super::{Context, Gate};
 use crate::base::Notes;
+use crate::plan::ignore_file::lacks_rules;
 use crate::plan::row::Content;
 use crate::sets::git::{self, Role};
 use crate::{Mode, Name, RepositoryWait, Side};
@@ -131,6 +132,9 @@ impl Progress {
             && !may_remove(side)
         {
             return Next::Consent(side);
+        }
+        if matches!(verdict, Verdict::Send | Verdict::Remove(Side::There)) && lacks_rules(context.tree) {
+            return Next::Wait(RepositoryWait::Member(Name::of_valid(crate::IGNORE_FILE)), LOCK_PAUSE);
         }
         if let Some(next) = self.move_objects(&view, verdict, presence, context) {
             return next;

@@ -11,13 +11,16 @@ mod changes;
 mod duplicate;
 mod ignore_file;
 mod links;
+mod mounts;
 mod room;
 mod scanner;
 mod skipped;
 mod spelling;
 mod successors;
+mod trash_modes;
 mod usage;
 
+use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -36,6 +39,7 @@ use parking_lot::RwLock;
 use self::changes::Changes;
 pub(super) use self::links::make_link;
 use self::scanner::Scanner;
+use self::skipped::SkippedName;
 use self::successors::Successors;
 use crate::ignore::IgnoreRules;
 use crate::link::hash_link;
@@ -77,7 +81,7 @@ impl DiskFolder {
             root: root.to_owned(),
             there: there.to_owned(),
             exclude,
-            rules: RwLock::new(ignore_file::read_rules(root).unwrap_or_default()),
+            rules: RwLock::new(ignore_file::read_rules(root, &[])),
             assumed_ignore_file: Vec::new(),
             bounds: Bounds::new(root, Links::Inside),
             scanner,
@@ -142,9 +146,8 @@ impl Folder for DiskFolder {
     }
 
     async fn reload_ignore_file(&self) -> bool {
-        let assume = || IgnoreRules::parse(Ok(self.assumed_ignore_file.clone()));
-        let (new, mut rules) =
-            (ignore_file::read_rules(&self.root).unwrap_or_else(assume), self.rules.write());
+        let new = ignore_file::read_rules(&self.root, &self.assumed_ignore_file);
+        let mut rules = self.rules.write();
         if (&new.patterns, &new.fault) == (&rules.patterns, &rules.fault) {
             return false;
         }
@@ -177,8 +180,11 @@ impl Folder for DiskFolder {
     }
 
     async fn examine(&self, names: &[Name]) -> Vec<Skipped> {
-        let is_refused = |name: &Name| matches!(self.admit(name), Err(Skip::Refused(_)));
-        let names: Vec<(Name, bool)> = names.iter().map(|name| (name.clone(), is_refused(name))).collect();
+        let classify = |name: &Name| match self.admit(name) {
+            Err(Skip::Refused(_)) => SkippedName::Refused(name.clone()),
+            _ => SkippedName::Unknown(name.clone()),
+        };
+        let names: Vec<SkippedName> = names.iter().map(classify).collect();
         let root = self.root.clone();
         self.blocking.run(move || skipped::examine(&root, &names)).await
     }
@@ -216,7 +222,14 @@ impl Folder for DiskFolder {
         Ok(self.blocking.run(move || usage::is_open(&path)).await?)
     }
 
+    async fn find_open(&self, names: &[Name]) -> BTreeSet<Name> {
+        let reach = |name: &Name| Some((self.reach_file(name).ok()?, name.clone()));
+        let files = names.iter().filter_map(reach).collect();
+        self.blocking.run(move || usage::find_open(files)).await
+    }
+
     async fn rename(&self, from: &Name, to: &Name) -> Result<(), FolderError> {
+        let passage = trash_modes::Passage::of(from, to);
         let from = match self.reach_content(from)? {
             Content::Link(path) if !to.is_in_state_folder() => {
                 let checked = self.scanner.links.check(to.as_str(), &path);
@@ -225,6 +238,9 @@ impl Folder for DiskFolder {
             Content::File(path) | Content::Link(path) => path,
         };
         let to = self.scanner.reach(to)?;
+        if let Some(passage) = passage {
+            passage.carry_modes(&from, &to, &self.successors)?;
+        }
         user_file::rename_new(&from, &to)?;
         self.scanner.spellings.note_removed(&from);
         self.scanner.spellings.note_added(&to);
@@ -309,7 +325,7 @@ impl Folder for DiskFolder {
     async fn flush(&self, names: &[Name]) -> Result<(), FolderError> {
         let is_few = cfg!(unix) && names.len() <= MAX_SINGLE_FLUSHES;
         let above = names.iter().flat_map(|name| name.ancestors().chain([""]));
-        let all: std::collections::BTreeSet<&str> = names.iter().map(Name::as_str).chain(above).collect();
+        let all: BTreeSet<&str> = names.iter().map(Name::as_str).chain(above).collect();
         let paths: Vec<PathBuf> =
             all.into_iter().filter_map(|name| user_file::join(&self.root, name).ok()).collect();
         let root = self.root.clone();

@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 
 use super::convert_stamp;
 use super::links::LinkCheck;
+use super::mounts::is_mount_point;
 use super::spelling::Spellings;
 use crate::real::site::{FORMAT_FILE, Taken};
 use crate::{FolderError, Found, LocalFile, Marker, Name, STATE_FOLDER};
@@ -125,7 +126,7 @@ impl Scanner {
                     self.classify_link(folder.trim_end_matches('/'), &path, stat)
                 }
                 Some(stat) if self.taken.lock().contains_key(&path) => self.examine(&path, stat),
-                Some(stat) => self.classify(stat),
+                Some(stat) => self.classify_at(&path, stat),
             };
             match found {
                 Found::Folder => {}
@@ -157,10 +158,20 @@ impl Scanner {
 
     /// Classifies, and looks into a folder.
     fn examine(&self, path: &Path, stat: Stat) -> Found {
-        match self.classify(stat) {
+        match self.classify_at(path, stat) {
             Found::Folder => self
                 .ask_taken(path)
                 .map_or(Found::Folder, |taken| Found::Unknown(format!("it is {taken}; --exclude it"))),
+            found => found,
+        }
+    }
+
+    /// Classifies, and recognizes a bind mount.
+    fn classify_at(&self, path: &Path, stat: Stat) -> Found {
+        match self.classify(stat) {
+            Found::Folder if is_mount_point(path) => Found::Unknown(
+                "it is a mount point; --exclude it, and pair it separately if needed".to_owned(),
+            ),
             found => found,
         }
     }

@@ -7,21 +7,36 @@ use std::path::{Path, PathBuf};
 use gossamer_world::user_file::{self, Kind, Stat};
 
 use super::convert_stamp;
+use super::mounts::is_mount_point;
 use crate::{Name, Skipped, Stamp};
 
-/// Each name comes with whether it is refused.
-pub(super) fn examine(root: &Path, names: &[(Name, bool)]) -> Vec<Skipped> {
+/// A name that a walk has skipped.
+pub(super) enum SkippedName {
+    /// It cannot be synced, whatever is there.
+    Refused(Name),
+    /// What is there cannot be synced.
+    Unknown(Name),
+}
+
+pub(super) fn examine(root: &Path, names: &[SkippedName]) -> Vec<Skipped> {
     let Ok(top) = Stat::of_path(root) else { return vec![Skipped::Other; names.len()] };
     let device = top.stamp.id.device;
-    let mut unspelled = HashMap::new();
-    let examine_one = |(name, is_refused): &(Name, bool)| {
+    let mut non_utf8 = HashMap::new();
+    let examine_one = |skipped: &SkippedName| {
+        let (SkippedName::Refused(name) | SkippedName::Unknown(name)) = skipped;
         let Ok(folder) = user_file::join(root, name.parent()) else { return Skipped::Other };
         let path = folder.join(name.leaf());
         match Stat::of_path(&path) {
-            Ok(stat) if stat.kind == Kind::Folder && stat.stamp.id.device != device => Skipped::MountPoint,
-            Ok(_) if *is_refused => Skipped::Files(list_stamps(vec![path], device)),
+            Ok(stat)
+                if stat.kind == Kind::Folder && (stat.stamp.id.device != device || is_mount_point(&path)) =>
+            {
+                Skipped::MountPoint
+            }
+            Ok(_) if matches!(skipped, SkippedName::Refused(_)) => {
+                Skipped::Files(list_stamps(vec![path], device))
+            }
             Err(_) if name.leaf().contains(char::REPLACEMENT_CHARACTER) => {
-                let paths = unspelled.entry(folder).or_insert_with_key(|folder| list_unspelled(folder));
+                let paths = non_utf8.entry(folder).or_insert_with_key(|folder| list_non_utf8(folder));
                 paths
                     .remove(name.leaf())
                     .map_or(Skipped::Other, |paths| Skipped::Files(list_stamps(paths, device)))
@@ -33,7 +48,7 @@ pub(super) fn examine(root: &Path, names: &[(Name, bool)]) -> Vec<Skipped> {
 }
 
 /// The entries of a folder whose names are not UTF-8, by the names that a walk gives them.
-fn list_unspelled(folder: &Path) -> HashMap<String, Vec<PathBuf>> {
+fn list_non_utf8(folder: &Path) -> HashMap<String, Vec<PathBuf>> {
     let mut paths: HashMap<String, Vec<PathBuf>> = HashMap::new();
     for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
         let leaf = entry.file_name();

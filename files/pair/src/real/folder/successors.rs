@@ -38,6 +38,10 @@ impl Successors {
         former_mode.map_or(Ok(()), |mode| mode.restrict(folder))
     }
 
+    pub(super) fn has_made(&self, folder: &Path) -> bool {
+        self.0.lock().made.contains(folder)
+    }
+
     pub(super) fn note_moved(&self, from: &Path, to: &Path) {
         let mut known = self.0.lock();
         for (former, new) in from.ancestors().zip(to.ancestors()).skip(1) {

@@ -4,13 +4,30 @@
 //! - On Linux, a program of another user or in a container shows only while it holds a lock. SQLite always does in WAL mode.
 //! - Windows tells only whether a file is open for writing. That counts as a lock.
 
-pub(super) use self::system::{is_open, is_write_locked};
+use std::collections::{BTreeSet, HashMap};
+use std::io;
+use std::path::{Path, PathBuf};
+
+pub(super) use self::system::is_write_locked;
+use self::system::{is_locked, list_open_paths};
+use crate::Name;
+
+/// `path` is absolute, and has no links.
+pub(super) fn is_open(path: &Path) -> io::Result<bool> {
+    Ok(is_locked(path)? || list_open_paths().any(|open| open == path))
+}
+
+/// Like [`is_open`], with one pass over the processes for all files.
+pub(super) fn find_open(files: HashMap<PathBuf, Name>) -> BTreeSet<Name> {
+    let locked = files.iter().filter(|(path, _)| is_locked(path).unwrap_or(false)).map(|(_, name)| name);
+    locked.chain(list_open_paths().filter_map(|path| files.get(&path))).cloned().collect()
+}
 
 #[cfg(unix)]
 mod system {
     use std::fs::{self, File};
     use std::io;
-    use std::path::Path;
+    use std::path::{Path, PathBuf};
 
     use rustix::process::{FlockType, fcntl_getlk};
 
@@ -18,27 +35,23 @@ mod system {
         is_lock_hindered(path, FlockType::ReadLock)
     }
 
-    /// `path` is absolute, and has no links.
-    pub(in super::super) fn is_open(path: &Path) -> io::Result<bool> {
-        if is_lock_hindered(path, FlockType::WriteLock)? {
-            return Ok(true);
-        }
-        let Ok(processes) = fs::read_dir("/proc") else { return Ok(false) };
-        let is_other = |id: u32| id != std::process::id();
-        let mut others = processes.flatten().filter(|process| {
-            process.file_name().to_str().and_then(|name| name.parse().ok()).is_some_and(is_other)
-        });
-        Ok(others.any(|process| has_descriptor(&process.path(), path)))
+    pub(super) fn is_locked(path: &Path) -> io::Result<bool> {
+        is_lock_hindered(path, FlockType::WriteLock)
     }
 
     fn is_lock_hindered(path: &Path, kind: FlockType) -> io::Result<bool> {
         Ok(fcntl_getlk(File::open(path)?, &kind.into())?.is_some())
     }
 
-    /// Compares paths, because a look at the open files themselves could hang on a network drive.
-    fn has_descriptor(process: &Path, path: &Path) -> bool {
-        let mut descriptors = fs::read_dir(process.join("fd")).into_iter().flatten().flatten();
-        descriptors.any(|descriptor| fs::read_link(descriptor.path()).is_ok_and(|target| target == path))
+    /// What other processes have open. Only paths are read, because a look at the files themselves could hang on a network drive.
+    pub(super) fn list_open_paths() -> impl Iterator<Item = PathBuf> {
+        let list = |folder: PathBuf| fs::read_dir(folder).into_iter().flatten().flatten();
+        let others = list("/proc".into()).filter(|process| {
+            let id = process.file_name().to_str().and_then(|name| name.parse::<u32>().ok());
+            id.is_some_and(|id| id != std::process::id())
+        });
+        let descriptors = others.flat_map(move |process| list(process.path().join("fd")));
+        descriptors.filter_map(|descriptor| fs::read_link(descriptor.path()).ok())
     }
 }
 
@@ -47,7 +60,7 @@ mod system {
     use std::fs::File;
     use std::io;
     use std::os::windows::fs::OpenOptionsExt;
-    use std::path::Path;
+    use std::path::{Path, PathBuf};
 
     use gossamer_world::user_file;
 
@@ -62,7 +75,11 @@ mod system {
     }
 
     /// A file that SQLite has open only for reading cannot be renamed either.
-    pub(in super::super) fn is_open(path: &Path) -> io::Result<bool> {
+    pub(super) fn is_locked(path: &Path) -> io::Result<bool> {
         is_write_locked(path)
+    }
+
+    pub(super) fn list_open_paths() -> impl Iterator<Item = PathBuf> {
+        std::iter::empty()
     }
 }
