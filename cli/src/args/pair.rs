@@ -6,7 +6,7 @@ use clap::{ArgGroup, Args};
 
 #[derive(Args, Debug)]
 #[command(group(
-    ArgGroup::new("chore")
+    ArgGroup::new("action")
         .args(["pause", "resume", "trash", "restore"])
         .conflicts_with_all(["mode", "yes", "refetch", "exclude", "drop_exclude"])
 ))]
@@ -15,7 +15,7 @@ pub(crate) struct Pair {
     #[arg(value_name = "FOLDER")]
     pub(crate) here: PathBuf,
     /// The folder in the store; required only the first time
-    #[arg(value_name = "NAME", conflicts_with_all = ["status", "end", "remove", "chore"])]
+    #[arg(value_name = "NAME", conflicts_with_all = ["status", "end", "remove", "action"])]
     pub(crate) there: Option<String>,
     /// Keep synchronizing changes until Ctrl-C
     #[arg(short, long, group = "mode")]

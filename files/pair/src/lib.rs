@@ -26,6 +26,7 @@ pub use gossamer_proto::hash::Hash;
 pub use self::base::{Base, BaseError};
 pub use self::engine::{Engine, Mode, Order};
 pub use self::ignore::{IGNORE_FILE, MAX_IGNORE_FILE_BYTES};
+pub use self::link::SkippedLink;
 pub use self::name::{Name, NotAName, STATE_FOLDER};
 pub use self::report::{
     Action, Event, Hold, Join, Preview, Report, RepositoryWait, Side, Stop, Trouble, Unsynced, Verb, Wait,

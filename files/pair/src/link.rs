@@ -16,26 +16,24 @@ const PREFIX: &str = "it is a symbolic link";
 
 /// Why a link is not synced. That is listed, but is no failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum SkippedLink {
+pub enum SkippedLink {
+    /// Its target may be outside the pair.
     #[error(
         "{PREFIX} that may lead out of the folder; give it a relative target with .. only at the start, or --exclude it"
     )]
     Outside,
+    /// Its target is in a folder of Gossamer.
     #[error("{PREFIX} into a folder that Gossamer keeps for itself; --exclude it")]
     Own,
+    /// Its target is no path.
     #[error("{PREFIX} whose target is no valid path; --exclude it")]
     Invalid,
+    /// It is in a git repository.
     #[error("{PREFIX} in the .git folder of a repository; --exclude it")]
     InRepository,
+    /// This system syncs no links.
     #[error("{PREFIX}, and those are not synced on Windows; --exclude it")]
     Windows,
-}
-
-impl SkippedLink {
-    /// Whether a reason that a side has given is one of these.
-    pub(crate) fn is_reason(why: &str) -> bool {
-        why.starts_with(PREFIX)
-    }
 }
 
 /// The hash that stands for a link whose target has this one.

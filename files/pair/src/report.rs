@@ -60,6 +60,9 @@ pub enum Trouble {
     /// It is a link or the like, or a name that this disk cannot hold. The text has its own remedy.
     #[error("{0}")]
     Unsupported(String),
+    /// It is a symbolic link that is not synced, or lies behind one.
+    #[error("{0}")]
+    Link(SkippedLink),
     /// It differs only in case or Unicode form from a name on this disk.
     #[error("this disk treats it as the same name as an existing file; rename one of the two in the store")]
     Twin,
@@ -145,14 +148,14 @@ pub enum Hold {
 impl Trouble {
     /// Whether a step has failed, or cannot be taken. Any other trouble is a wait.
     pub fn is_failure(&self) -> bool {
-        use Trouble::{Denied, Failed, Held, IgnoreFile, NoTransactions, Twin, Unsupported};
+        use Trouble::{Denied, Failed, Held, IgnoreFile, Link, NoTransactions, Twin, Unsupported};
         matches!(self, Unsupported(_) | Twin | Denied(_) | IgnoreFile(_) | NoTransactions | Failed(_))
-            || matches!(self, Held(Hold::MissingDisk | Hold::OldFile))
+            || matches!(self, Link(_) | Held(Hold::MissingDisk | Hold::OldFile))
     }
 
     /// Whether it is a symbolic link that is not synced. A run succeeds all the same.
     pub fn is_skipped_link(&self) -> bool {
-        matches!(self, Trouble::Unsupported(why) if SkippedLink::is_reason(why))
+        matches!(self, Trouble::Link(_))
     }
 }
 

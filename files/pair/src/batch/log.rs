@@ -3,7 +3,6 @@
 use std::cell::RefCell;
 
 use super::{Halt, Outcome};
-use crate::link::SkippedLink;
 use crate::plan::{Fact, StepError};
 use crate::{FolderError, Name, StoreError, Trouble};
 
@@ -33,7 +32,7 @@ impl From<FolderError> for Failure {
     fn from(error: FolderError) -> Failure {
         match error {
             FolderError::Missing | FolderError::Occupied => CHANGED,
-            FolderError::Failed(why) if SkippedLink::is_reason(&why) => Trouble::Unsupported(why).into(),
+            FolderError::Link(link) => Trouble::Link(link).into(),
             FolderError::Failed(why) => Trouble::Failed(why).into(),
         }
     }
@@ -45,6 +44,7 @@ impl From<StoreError> for Failure {
             StoreError::Changed | StoreError::Uncertain(_) | StoreError::Gap => CHANGED,
             StoreError::Denied(why) => Trouble::Denied(why).into(),
             StoreError::Unsupported(why) => Trouble::Unsupported(why).into(),
+            StoreError::Link(link) => Trouble::Link(link).into(),
             StoreError::Failed(why) => Trouble::Failed(why).into(),
             StoreError::Unreachable(_) | StoreError::LoggedOut(_) => Failure::Halt(error.into()),
         }

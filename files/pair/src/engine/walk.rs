@@ -100,10 +100,8 @@ impl<S: Sides> Walk<'_, '_, S> {
         let here = match (self.guard.folder().admit(&name), found) {
             (Err(Skip::Excluded), _) | (_, Found::Absent | Found::Twin) => return None,
             (_, Found::Unknown(_)) if known_bug::is_back(KnownBug::UnknownIsAbsent) => return None,
-            (Err(Skip::Refused(why)), _) | (_, Found::Unknown(why)) => {
-                self.tree.borrow_mut().skipped.push(name.clone());
-                Here::Unknown(Arc::new(Trouble::Unsupported(why)))
-            }
+            (Err(Skip::Refused(why)), _) => self.note_skipped(&name, Trouble::Unsupported(why)),
+            (_, Found::Unknown(trouble)) => self.note_skipped(&name, trouble),
             _ if mount_points::is_known(&self.tree.borrow(), &name) => return None,
             (Ok(()), Found::File(file)) => Here::File(Local { file, content: None }),
             // It is noted once it has been listed.
@@ -111,6 +109,11 @@ impl<S: Sides> Walk<'_, '_, S> {
         };
         self.tree.borrow_mut().see_here(&name, here);
         None
+    }
+
+    fn note_skipped(&self, name: &Name, trouble: Trouble) -> Here {
+        self.tree.borrow_mut().skipped.push(name.clone());
+        Here::Unknown(Arc::new(trouble))
     }
 
     fn note_unreadable(&self, name: &Name, error: &FolderError) {

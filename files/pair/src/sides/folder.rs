@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use gossamer_client::{Attributes, Modified};
 use gossamer_proto::hash::Hash;
 
-use crate::{Name, Trouble};
+use crate::{Name, SkippedLink, Trouble};
 
 /// What the disk says about a file without reading it. A write changes it, unless it falls into the same tick of the disk's clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,7 +41,7 @@ pub enum Found {
     /// A folder on the same file system.
     Folder,
     /// Anything else, with the reason for the user: a link that is not synced or a path through one, a device, another file system, a name that is no Unicode.
-    Unknown(String),
+    Unknown(Trouble),
 }
 
 /// Why a name takes no part.
@@ -104,6 +104,9 @@ pub enum FolderError {
     /// The target exists, perhaps in another spelling. For [`Folder::remove`], the folder is not empty.
     #[error("something else is in the way")]
     Occupied,
+    /// A link that is not synced is in the way, or would result.
+    #[error("{0}")]
+    Link(SkippedLink),
     /// Anything else: no permission, a full disk, a file that another program holds. It is listed, and tried again later.
     #[error("{0}")]
     Failed(String),

@@ -114,6 +114,9 @@ pub enum StoreError {
     /// It is a device, or a link that is not synced, with the reason and the remedy for the user. Nothing was done.
     #[error("{0}")]
     Unsupported(String),
+    /// The record is a symbolic link that is not synced.
+    #[error("{0}")]
+    Link(crate::SkippedLink),
     /// Anything else that concerns this name alone, such as a full or unreadable disk on either side. It is tried again later.
     #[error("{0}")]
     Failed(String),

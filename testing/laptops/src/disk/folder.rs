@@ -79,8 +79,8 @@ pub(crate) fn find_file(disk: &Disk, path: &str) -> Result<FileId, FolderError> 
 fn describe(disk: &Disk, node: Node) -> Found {
     match node {
         Node::Folder => Found::Folder,
-        Node::Link => Found::Unknown("a link".into()),
-        Node::MountPoint => Found::Unknown("another disk".into()),
+        Node::Link => Found::Unknown(gossamer_pair::Trouble::Unsupported("a link".into())),
+        Node::MountPoint => Found::Unknown(gossamer_pair::Trouble::Unsupported("another disk".into())),
         Node::File(id) => {
             let file = disk.volume.file(id);
             Found::File(LocalFile {

@@ -233,7 +233,7 @@ impl Folder for DiskFolder {
         let from = match self.reach_content(from)? {
             Content::Link(path) if !to.is_in_state_folder() => {
                 let checked = self.scanner.links.check(to.as_str(), &path);
-                checked.map(|()| path).map_err(|skipped| FolderError::Failed(skipped.to_string()))?
+                checked.map(|()| path).map_err(FolderError::Link)?
             }
             Content::File(path) | Content::Link(path) => path,
         };

@@ -14,7 +14,7 @@ use super::links::LinkCheck;
 use super::mounts::is_mount_point;
 use super::spelling::Spellings;
 use crate::real::site::{FORMAT_FILE, Taken};
-use crate::{FolderError, Found, LocalFile, Marker, Name, STATE_FOLDER};
+use crate::{FolderError, Found, LocalFile, Marker, Name, STATE_FOLDER, Trouble};
 
 pub(super) struct Scanner {
     root: PathBuf,
@@ -49,7 +49,7 @@ impl Scanner {
     pub(super) fn reach(&self, name: &Name) -> Result<PathBuf, FolderError> {
         match self.find_obstacle(name)? {
             None => self.join(name.as_str()),
-            Some(Found::Unknown(why)) => Err(FolderError::Failed(why)),
+            Some(Found::Unknown(trouble)) => Err(convert_obstacle(trouble)),
             Some(Found::Twin) => Err(FolderError::Occupied),
             Some(_) => Err(FolderError::Missing),
         }
@@ -78,7 +78,7 @@ impl Scanner {
     pub(super) fn list(&self, folder: &Name) -> Result<Vec<(Name, Found)>, FolderError> {
         match self.look(folder)? {
             Found::Folder => {}
-            Found::Unknown(why) => return Err(FolderError::Failed(why)),
+            Found::Unknown(trouble) => return Err(convert_obstacle(trouble)),
             _ => return Err(FolderError::Missing),
         }
         let path = self.join(folder.as_str())?;
@@ -94,8 +94,8 @@ impl Scanner {
             let leaf = entry.file_name();
             let found = match Stat::of_entry(&entry) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
-                _ if leaf.to_str().is_none() => Found::Unknown("the name is not UTF-8; rename it".to_owned()),
-                Err(error) => Found::Unknown(format!("{error}; make it readable, or --exclude it")),
+                _ if leaf.to_str().is_none() => refuse("the name is not UTF-8; rename it"),
+                Err(error) => refuse(format!("{error}; make it readable, or --exclude it")),
                 Ok(stat) if stat.kind == Kind::Folder && !is_state(folder) => {
                     self.examine(&entry.path(), stat)
                 }
@@ -152,7 +152,7 @@ impl Scanner {
         let is_own = cfg!(unix) && name.split('/').next() == Some(STATE_FOLDER);
         match if is_own { Ok(()) } else { self.links.check(name, path) } {
             Ok(()) => self.classify(Stat { kind: Kind::File, ..stat }),
-            Err(skipped) => Found::Unknown(skipped.to_string()),
+            Err(skipped) => Found::Unknown(Trouble::Link(skipped)),
         }
     }
 
@@ -161,7 +161,7 @@ impl Scanner {
         match self.classify_at(path, stat) {
             Found::Folder => self
                 .ask_taken(path)
-                .map_or(Found::Folder, |taken| Found::Unknown(format!("it is {taken}; --exclude it"))),
+                .map_or(Found::Folder, |taken| refuse(format!("it is {taken}; --exclude it"))),
             found => found,
         }
     }
@@ -169,9 +169,9 @@ impl Scanner {
     /// Classifies, and recognizes a bind mount.
     fn classify_at(&self, path: &Path, stat: Stat) -> Found {
         match self.classify(stat) {
-            Found::Folder if is_mount_point(path) => Found::Unknown(
-                "it is a mount point; --exclude it, and pair it separately if needed".to_owned(),
-            ),
+            Found::Folder if is_mount_point(path) => {
+                refuse("it is a mount point; --exclude it, and pair it separately if needed")
+            }
             found => found,
         }
     }
@@ -190,7 +190,7 @@ impl Scanner {
             Kind::Folder => "it is on another file system; --exclude it, and pair it separately if needed",
             Kind::Link | Kind::Other => "it is neither an ordinary file nor a folder; --exclude it",
         };
-        Found::Unknown(why.to_owned())
+        refuse(why)
     }
 
     fn ask_taken(&self, folder: &Path) -> Option<Taken> {
@@ -204,6 +204,17 @@ impl Scanner {
 
     fn join(&self, name: &str) -> Result<PathBuf, FolderError> {
         Ok(user_file::join(&self.root, name).map_err(io::Error::from)?)
+    }
+}
+
+fn refuse(why: impl Into<String>) -> Found {
+    Found::Unknown(Trouble::Unsupported(why.into()))
+}
+
+fn convert_obstacle(trouble: Trouble) -> FolderError {
+    match trouble {
+        Trouble::Link(link) => FolderError::Link(link),
+        other => FolderError::Failed(other.to_string()),
     }
 }
 

@@ -91,12 +91,11 @@ impl Symlinks<'_> {
 
     async fn fetch_link(&self, download: &Download<Option<PathBuf>>) -> Result<(), StoreError> {
         let Download { name, record, into, .. } = download;
-        let skip = |skipped: SkippedLink| StoreError::Unsupported(skipped.to_string());
         if cfg!(windows) {
-            return Err(skip(SkippedLink::Windows));
+            return Err(StoreError::Link(SkippedLink::Windows));
         }
         if record.size > MAX_TARGET_BYTES as u64 {
-            return Err(skip(SkippedLink::Invalid));
+            return Err(StoreError::Link(SkippedLink::Invalid));
         }
         let full = self.0.complete(name);
         let target = match Box::pin(self.0.client.get_bytes(&full, MAX_TARGET_BYTES as u64)).await {
@@ -104,7 +103,7 @@ impl Symlinks<'_> {
             Ok(_) => return Err(StoreError::Changed),
             Err(error) => return Err(self.0.judge(error.kind(), error).await),
         };
-        resolve_target(name.as_str(), &target).map_err(skip)?;
+        resolve_target(name.as_str(), &target).map_err(StoreError::Link)?;
         let into = into.as_deref().ok_or_else(|| io::Error::from(io::ErrorKind::InvalidFilename));
         let made = into.and_then(|into| make_link(into, &target, record.attributes.modified));
         made.map_err(|error| StoreError::Failed(error.to_string()))
