@@ -33,6 +33,6 @@ pub use self::report::{
 };
 pub use self::sets::git::digest_index;
 pub use self::sides::{
-    Change, Clock, Download, Duplicate, Feed, Folder, FolderError, Found, Identity, LocalFile, Marker, Part,
-    Record, Room, Skip, Skipped, Stamp, Store, StoreError, Touched, Transacted, Upload,
+    Change, Clock, DiskSpace, Download, Duplicate, Feed, Folder, FolderError, Found, Identity, LocalFile,
+    Marker, Part, Record, Skip, Skipped, Stamp, Store, StoreError, Touched, Transacted, Upload,
 };

@@ -43,7 +43,11 @@ impl TrashUsage {
         let folder = open_folder(state).await.ok()?;
         let files = list_trash(&folder).await.ok()?;
         let bytes = files.iter().map(TrashedFile::size).fold(0, u64::saturating_add);
-        Some(TrashUsage { files: files.len() as u64, bytes, max_bytes: folder.room().await.map(find_bound) })
+        Some(TrashUsage {
+            files: files.len() as u64,
+            bytes,
+            max_bytes: folder.measure_space().await.map(find_bound),
+        })
     }
 
     pub(super) fn describe(&self) -> String {

@@ -120,6 +120,24 @@ fn unmounting_a_bind_mount_deletes_nothing() {
     admin.run("h1", &["stat", "family/docs/photos/one"]).ok();
 }
 
+#[test]
+fn a_paused_folder_waits_and_a_replaced_file_can_be_restored() {
+    let Some(hosts) = Hosts::on_loopback(3) else { return };
+    let (_admin, anna, ben) = found(&hosts);
+    anna.write("plan", "first");
+    anna.sync();
+    ben.sync();
+    anna.write("plan", "second");
+    anna.sync();
+    ben.pair("--pause").ok();
+    ben.pair("").fails(2, "--resume");
+    assert!(ben.trash().is_empty());
+    ben.pair("--resume").ok();
+    ben.sync();
+    ben.pair("--restore plan").ok();
+    assert_eq!(list_texts(&ben.tree()), ["first", "second"]);
+}
+
 /// The oldest files go first: for the bound, and for a download.
 #[test]
 fn the_trash_has_a_bound_and_restores_without_overwriting() {

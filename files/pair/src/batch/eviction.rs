@@ -1,4 +1,4 @@
-//! Keeps the trash within its bound, and makes room for downloads. The oldest files go first.
+//! Keeps the trash within its bound, and makes space for downloads. The oldest files go first.
 //!
 //! # Invariants
 //! - A file is read before it goes, and returns as a conflict copy if it was edited in the trash.
@@ -15,7 +15,7 @@ use tokio::sync::Mutex;
 use super::Sides;
 use super::trash::{TRASH_DELAY, Trash};
 use crate::plan::Fact;
-use crate::trash::{TrashedFile, estimate_room, find_bound, list_trash};
+use crate::trash::{TrashedFile, estimate_space, find_bound, list_trash};
 use crate::{Clock, Folder, Name, Trouble};
 
 /// What a download leaves free if the trash can give it, for the base and for the user's next save.
@@ -42,7 +42,7 @@ struct Listing {
 
 impl TrashSize {
     pub(super) fn note_added(&self, size: u64) {
-        self.added_bytes.update(|added| added.saturating_add(estimate_room(size)));
+        self.added_bytes.update(|added| added.saturating_add(estimate_space(size)));
     }
 }
 
@@ -59,7 +59,7 @@ impl<S: Sides> Eviction<'_, S> {
     /// Brings the trash within its bound.
     pub(super) async fn trim(&self) {
         let size = &self.0.guard.trash_size;
-        let Some(bound) = self.0.guard.folder().room().await.map(find_bound) else { return };
+        let Some(bound) = self.0.guard.folder().measure_space().await.map(find_bound) else { return };
         let mut last = size.listing.lock().await;
         let is_within = |listing: &Listing| listing.bytes.saturating_add(size.added_bytes.get()) <= bound;
         // What has come since a recent listing cannot go yet.
@@ -74,8 +74,9 @@ impl<S: Sides> Eviction<'_, S> {
     }
 
     /// Fails if the disk has no space for a download, even without the trash. It may wait for [`TRASH_DELAY`].
-    pub(super) async fn make_room(&self, download_bytes: u64) -> Result<(), Trouble> {
-        let find_free = async || self.0.guard.folder().room().await.map_or(u64::MAX, |room| room.free_bytes);
+    pub(super) async fn free_space_for(&self, download_bytes: u64) -> Result<(), Trouble> {
+        let find_free =
+            async || self.0.guard.folder().measure_space().await.map_or(u64::MAX, |space| space.free_bytes);
         let wanted = download_bytes.saturating_add(SPARE_BYTES);
         if find_free().await >= wanted {
             return Ok(());
@@ -122,7 +123,7 @@ impl<S: Sides> Eviction<'_, S> {
     async fn list_files(&self) -> Listing {
         self.0.guard.trash_size.added_bytes.set(0);
         let files = list_trash(self.0.guard.folder()).await.unwrap_or_default();
-        let bytes = files.iter().map(|file| estimate_room(file.size())).fold(0, u64::saturating_add);
+        let bytes = files.iter().map(|file| estimate_space(file.size())).fold(0, u64::saturating_add);
         Listing { ended_at: self.0.guard.clock().uptime(), bytes, files: files.into() }
     }
 
@@ -138,7 +139,7 @@ impl<S: Sides> Eviction<'_, S> {
             for file in files.iter().filter(|file| !open.contains(&file.path)) {
                 if self.0.check_file(&file.path, None).await && folder.remove(&file.path).await.is_ok() {
                     self.0.log.note([Fact::LeftTrash(file.path.clone())]);
-                    freed_bytes = freed_bytes.saturating_add(estimate_room(file.size()));
+                    freed_bytes = freed_bytes.saturating_add(estimate_space(file.size()));
                     self.remove_empty_folders(&file.path).await;
                 }
             }
@@ -151,7 +152,7 @@ impl<S: Sides> Eviction<'_, S> {
         while bytes < wanted_bytes
             && let Some(file) = listing.files.pop_front_if(|file| self.find_delay(file).is_zero())
         {
-            bytes = bytes.saturating_add(estimate_room(file.size()));
+            bytes = bytes.saturating_add(estimate_space(file.size()));
             files.push(file);
         }
         listing.bytes = listing.bytes.saturating_sub(bytes);

@@ -135,7 +135,7 @@ impl<S: Sides> Inbound<'_, S> {
         }
         let bytes = group.iter().map(|(_, record)| record.size).fold(0, u64::saturating_add);
         let eviction = Eviction(Trash { guard: self.guard, log: self.log });
-        if let Err(trouble) = Box::pin(eviction.make_room(bytes)).await {
+        if let Err(trouble) = Box::pin(eviction.free_space_for(bytes)).await {
             let fail = |name: &Name| Fact::Failed(name.clone(), StepError::Trouble(trouble.clone()));
             self.log.note(group.iter().map(|(task, _)| fail(&task.name)));
             return Vec::new();

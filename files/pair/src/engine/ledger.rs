@@ -15,7 +15,7 @@ pub(super) struct Ledger<'a> {
     marker: Option<Marker>,
     /// The base was written in another state folder, or was put back from a backup. Its files may then be older than it says, or be missing.
     is_copied: bool,
-    /// The rows in memory have been weakened for that, and have yet to be saved.
+    /// The rows in memory have been marked as copied, and have yet to be saved.
     has_joined: bool,
     /// Unsaved stamps of files in the trash.
     pub(super) trash: BTreeMap<Name, Option<Stamp>>,
@@ -33,10 +33,10 @@ impl<'a> Ledger<'a> {
         self.is_copied
     }
 
-    /// Weakens the rows of a copied base. It is called whenever both sides have been read, and so before anything is saved.
-    pub(super) fn join_copy(&mut self, planner: &mut Planner) {
+    /// Marks the rows of a copied base as copied. It is called whenever both sides have been read, and so before anything is saved.
+    pub(super) fn mark_rows_copied(&mut self, planner: &mut Planner) {
         if mem::take(&mut self.is_copied) {
-            planner.tree.join_copy();
+            planner.tree.mark_rows_copied();
             self.has_joined = true;
         }
     }

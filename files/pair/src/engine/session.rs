@@ -237,7 +237,7 @@ impl<'a, S: Sides> Session<'a, S> {
         } else if self.planner.tree.has_fallen() && !known_bug::is_back(KnownBug::EpochIgnored) {
             return Err(Halt::Restored);
         }
-        self.ledger.join_copy(&mut self.planner);
+        self.ledger.mark_rows_copied(&mut self.planner);
         self.planner.refresh(refused);
         self.ignore_files = None;
         (self.feed, self.refresh_at, self.has_news) = (Some(feed), self.now() + REFRESH_PERIOD, true);

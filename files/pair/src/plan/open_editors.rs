@@ -18,7 +18,7 @@ use crate::{Action, Name, Side, Verb, conflict};
 const MARKS: [Mark; 2] = [Mark::Displaced, Mark::SetAside];
 
 /// What the next step of some name says about a conflict at this one.
-pub(super) enum Sign {
+pub(super) enum ConflictEvent {
     Begins(Mark, Name),
     /// Somebody else has deleted a conflict copy.
     ResolvedThere(Name),
@@ -38,31 +38,33 @@ pub(super) fn keep_replaced(tree: &Tree, name: &Name, row: &Row, step: Step) -> 
     }
 }
 
-pub(super) fn read_sign(tree: &Tree, name: &Name, step: &Step) -> Option<Sign> {
+pub(super) fn detect_event(tree: &Tree, name: &Name, step: &Step) -> Option<ConflictEvent> {
     if let Step::Fetch { displaced: Some(Displaced { fate: Fate::ConflictCopy, .. }), .. } = step {
-        return Some(Sign::Begins(Mark::Displaced, name.clone()));
+        return Some(ConflictEvent::Begins(Mark::Displaced, name.clone()));
     }
     let original = conflict::find_original(name)?;
     let copy = tree.row(name.as_str());
     match step {
-        Step::Delete { .. } => Some(Sign::ResolvedHere(original)),
-        _ if copy.base.is_some() && copy.there == There::Absent => Some(Sign::ResolvedThere(original)),
+        Step::Delete { .. } => Some(ConflictEvent::ResolvedHere(original)),
+        _ if copy.base.is_some() && copy.there == There::Absent => {
+            Some(ConflictEvent::ResolvedThere(original))
+        }
         Step::Fetch { record, displaced: None } => {
             let row = tree.row(original.as_str());
             let is_synced = row.synced().is_some_and(|synced| synced.content.hash == record.hash);
             let is_unedited =
                 matches!(row.here, Here::File(_)) && row.local_hash().is_none_or(|hash| hash == record.hash);
-            (is_synced && is_unedited).then_some(Sign::Begins(Mark::SetAside, original))
+            (is_synced && is_unedited).then_some(ConflictEvent::Begins(Mark::SetAside, original))
         }
         _ => None,
     }
 }
 
-pub(super) fn take_sign(tree: &mut Tree, sign: Sign) {
-    match sign {
-        Sign::Begins(mark, name) => tree.marks.set(mark, &name, 0),
-        Sign::ResolvedThere(name) => unmark(tree, &name, &[Mark::SetAside]),
-        Sign::ResolvedHere(name) => unmark(tree, &name, &MARKS),
+pub(super) fn apply_event(tree: &mut Tree, event: ConflictEvent) {
+    match event {
+        ConflictEvent::Begins(mark, name) => tree.marks.set(mark, &name, 0),
+        ConflictEvent::ResolvedThere(name) => unmark(tree, &name, &[Mark::SetAside]),
+        ConflictEvent::ResolvedHere(name) => unmark(tree, &name, &MARKS),
     }
 }
 

@@ -304,14 +304,14 @@ impl Tree {
         }
     }
 
-    /// Weakens all rows of a base that was written in another state folder. Nothing is then deleted or replaced in the store on its word.
-    pub(crate) fn join_copy(&mut self) {
-        let weaken = |(name, row): (&Name, Row)| match row.base? {
+    /// Marks all rows as copied from another state folder. Nothing is then deleted or replaced in the store on its word.
+    pub(crate) fn mark_rows_copied(&mut self) {
+        let mark = |(name, row): (&Name, Row)| match row.base? {
             Agreed::File(synced) => Some((name.clone(), Some(Agreed::File(synced.to_copied())))),
             Agreed::Folder(_) => (row.here != Here::Folder).then(|| (name.clone(), None)),
         };
-        let weakened: Vec<_> = self.within("").filter_map(weaken).collect();
-        weakened.into_iter().for_each(|(name, base)| self.set_base(&name, base));
+        let marked: Vec<_> = self.within("").filter_map(mark).collect();
+        marked.into_iter().for_each(|(name, base)| self.set_base(&name, base));
     }
 
     /// Drops the marks of paths that neither the base nor a side has.

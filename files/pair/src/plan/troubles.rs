@@ -42,9 +42,8 @@ impl RetryTable {
     pub(super) fn insert(&mut self, name: &Name, trouble: Trouble, now: Duration) {
         self.remove(name);
         let pause = match trouble {
-            Trouble::Link(_) => None,
             Trouble::Unsupported(_) | Trouble::Twin | Trouble::Denied(_) | Trouble::SideFile => None,
-            Trouble::Held(_) | Trouble::IgnoreFile(_) => None,
+            Trouble::Held(_) | Trouble::IgnoreFile(_) | Trouble::Link(_) => None,
             Trouble::Unfinished | Trouble::Database { .. } => Some(WAIT_PAUSE),
             Trouble::Repository(_) | Trouble::NoTransactions => Some(WAIT_PAUSE),
             Trouble::Restless | Trouble::Failed(_) => {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::decide::decide_step;
 use super::deletions::Deletions;
-use super::open_editors::{self, Sign};
+use super::open_editors::{self, ConflictEvent};
 use super::repository;
 use super::task::Step;
 use super::tree::Tree;
@@ -74,7 +74,7 @@ pub(super) struct WorkQueue {
     /// Names to be sorted again although their own rows are unchanged.
     pub(super) unsorted: BTreeSet<Name>,
     /// What the sorted names have shown about conflicts.
-    signs: Vec<Sign>,
+    conflict_events: Vec<ConflictEvent>,
 }
 
 impl WorkQueue {
@@ -119,7 +119,7 @@ impl WorkQueue {
         }
         let unsorted = std::mem::take(&mut self.unsorted);
         changed.union(&unsorted).for_each(|name| self.sort_name(tree, name, files, now));
-        self.signs.drain(..).for_each(|sign| open_editors::take_sign(tree, sign));
+        self.conflict_events.drain(..).for_each(|event| open_editors::apply_event(tree, event));
     }
 
     /// Has the names sorted again that may have waited for a batch with these.
@@ -146,7 +146,7 @@ impl WorkQueue {
             return;
         }
         let step = decide_step(tree, name);
-        self.signs.extend(open_editors::read_sign(tree, name, &step));
+        self.conflict_events.extend(open_editors::detect_event(tree, name, &step));
         [&mut self.small, &mut self.large, &mut self.blocked]
             .into_iter()
             .for_each(|queue| queue.remove(name));

@@ -70,7 +70,7 @@ pub struct Marker(pub u64);
 
 /// The size of a disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Room {
+pub struct DiskSpace {
     /// All of it.
     pub total_bytes: u64,
     /// What this user can still fill.
@@ -138,7 +138,7 @@ pub trait Folder {
     }
 
     /// `None` if the disk does not tell. The trash then has no bound.
-    async fn room(&self) -> Option<Room> {
+    async fn measure_space(&self) -> Option<DiskSpace> {
         None
     }
 

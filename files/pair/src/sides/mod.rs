@@ -9,7 +9,7 @@ mod store;
 
 pub use self::clock::Clock;
 pub use self::folder::{
-    Duplicate, Folder, FolderError, Found, LocalFile, Marker, Room, Skip, Skipped, Stamp, Touched,
+    DiskSpace, Duplicate, Folder, FolderError, Found, LocalFile, Marker, Skip, Skipped, Stamp, Touched,
 };
 pub use self::store::{
     Change, Download, Feed, Identity, Part, Record, Store, StoreError, Transacted, Upload,

@@ -6,11 +6,11 @@ mod restore;
 use gossamer_proto::input::date;
 
 pub use self::restore::{RestoreError, Restored, restore_files};
-use crate::{Folder, FolderError, Found, Hash, Name, Room, STATE_FOLDER, Stamp};
+use crate::{DiskSpace, Folder, FolderError, Found, Hash, Name, STATE_FOLDER, Stamp};
 
 /// The trash takes at most the disk divided by this.
 const DISK_DIVISOR: u64 = 10;
-/// The usual unit in which a disk gives out room.
+/// The usual unit in which a disk gives out space.
 const BLOCK_BYTES: u64 = 4096;
 /// The digits of a hash that tell the versions of a file apart.
 const ID_DIGITS: usize = 8;
@@ -75,12 +75,12 @@ impl TrashedFile {
 }
 
 /// The most that the trash takes of a disk.
-pub fn find_bound(room: Room) -> u64 {
-    room.total_bytes / DISK_DIVISOR
+pub fn find_bound(space: DiskSpace) -> u64 {
+    space.total_bytes / DISK_DIVISOR
 }
 
 /// About what a file takes in the trash, with the folder that it has there.
-pub(crate) fn estimate_room(size: u64) -> u64 {
+pub(crate) fn estimate_space(size: u64) -> u64 {
     size.div_ceil(BLOCK_BYTES).saturating_add(1).saturating_mul(BLOCK_BYTES)
 }
 

@@ -12,9 +12,9 @@ mod duplicate;
 mod ignore_file;
 mod links;
 mod mounts;
-mod room;
 mod scanner;
 mod skipped;
+mod space;
 mod spelling;
 mod successors;
 mod trash_modes;
@@ -44,7 +44,7 @@ use self::successors::Successors;
 use crate::ignore::IgnoreRules;
 use crate::link::hash_link;
 use crate::{
-    Attributes, Duplicate, Folder, FolderError, Found, Hash, Marker, Name, Room, Skip, Skipped, Stamp,
+    Attributes, DiskSpace, Duplicate, Folder, FolderError, Found, Hash, Marker, Name, Skip, Skipped, Stamp,
     Touched, Trouble,
 };
 
@@ -162,8 +162,8 @@ impl Folder for DiskFolder {
         self.rules.read().fault.clone().map_or(Ok(()), |fault| Err(Trouble::IgnoreFile(fault)))
     }
 
-    async fn room(&self) -> Option<Room> {
-        room::measure_room(&self.root).ok().filter(|room| room.total_bytes > 0)
+    async fn measure_space(&self) -> Option<DiskSpace> {
+        space::measure_space(&self.root).ok().filter(|space| space.total_bytes > 0)
     }
 
     async fn marker(&self) -> Result<Option<Marker>, FolderError> {

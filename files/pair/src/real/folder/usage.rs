@@ -83,3 +83,25 @@ mod system {
         std::iter::empty()
     }
 }
+
+#[cfg(test)]
+#[cfg(target_os = "linux")]
+mod tests {
+    use std::fs::File;
+    use std::process::{Command, Stdio};
+
+    use super::*;
+
+    #[test]
+    fn one_open_file_is_found_among_many() {
+        let dir = tempfile::tempdir().unwrap();
+        let root = dir.path().canonicalize().unwrap();
+        let names = (0..200).map(|number| Name::of_valid(&number.to_string()));
+        let files = names.map(|name| (root.join(name.as_str()), name)).collect();
+        let log = File::create(root.join("150")).unwrap();
+        let mut writer = Command::new("cat").stdin(Stdio::piped()).stdout(log).spawn().unwrap();
+        let open = find_open(files);
+        writer.wait().unwrap();
+        assert_eq!(Vec::from_iter(open), [Name::of_valid("150")]);
+    }
+}
