@@ -9,7 +9,8 @@ use super::eviction::TrashSize;
 use crate::conflict::CopyNames;
 use crate::known_bug::{self, KnownBug};
 use crate::{
-    Clock, Engine, Folder, FolderError, Hash, Identity, Marker, Modified, Name, Stop, Store, StoreError,
+    Base, Clock, Engine, Folder, FolderError, Hash, Identity, Marker, Modified, Name, Order, Stop, Store,
+    StoreError,
 };
 
 /// How many local files one batch reads at a time. Each takes a thread and a buffer.
@@ -40,8 +41,8 @@ pub(crate) enum Halt {
     Stop(Stop),
     /// The store has gone back in time, so the plan is void.
     Restored,
-    /// Other names take part from now on, so the plan is void.
-    IgnoreFileChanged,
+    /// Other names take part from now on, so the plan is void. The next session takes over the order that is not carried out yet.
+    IgnoreFileChanged(Option<Order>),
 }
 
 impl From<Stop> for Halt {
@@ -101,6 +102,10 @@ impl<'a, S: Sides> Guard<'a, S> {
 
     pub(crate) fn store(&self) -> &'a S::Store {
         &self.sides.engine().store
+    }
+
+    pub(super) fn base(&self) -> &'a Base {
+        &self.sides.engine().base
     }
 
     pub(crate) fn clock(&self) -> &'a S::Clock {

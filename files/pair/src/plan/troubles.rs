@@ -43,7 +43,7 @@ impl RetryTable {
         self.remove(name);
         let pause = match trouble {
             Trouble::Unsupported(_) | Trouble::Twin | Trouble::Denied(_) | Trouble::SideFile => None,
-            Trouble::Held(_) | Trouble::IgnoreFile(_) => None,
+            Trouble::Held(_) | Trouble::IgnoreFile(_) | Trouble::Link(_) => None,
             Trouble::Unfinished | Trouble::Database { .. } => Some(WAIT_PAUSE),
             Trouble::Repository(_) | Trouble::NoTransactions => Some(WAIT_PAUSE),
             Trouble::Restless | Trouble::Failed(_) => {

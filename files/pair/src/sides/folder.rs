@@ -1,9 +1,11 @@
 //! The local side of a pair.
 
+use std::collections::BTreeSet;
+
 use gossamer_client::{Attributes, Modified};
 use gossamer_proto::hash::Hash;
 
-use crate::{Name, Trouble};
+use crate::{Name, SkippedLink, Trouble};
 
 /// What the disk says about a file without reading it. A write changes it, unless it falls into the same tick of the disk's clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,7 +41,7 @@ pub enum Found {
     /// A folder on the same file system.
     Folder,
     /// Anything else, with the reason for the user: a link that is not synced or a path through one, a device, another file system, a name that is no Unicode.
-    Unknown(String),
+    Unknown(Trouble),
 }
 
 /// Why a name takes no part.
@@ -68,7 +70,7 @@ pub struct Marker(pub u64);
 
 /// The size of a disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Room {
+pub struct DiskSpace {
     /// All of it.
     pub total_bytes: u64,
     /// What this user can still fill.
@@ -102,6 +104,9 @@ pub enum FolderError {
     /// The target exists, perhaps in another spelling. For [`Folder::remove`], the folder is not empty.
     #[error("something else is in the way")]
     Occupied,
+    /// A link that is not synced is in the way, or would result.
+    #[error("{0}")]
+    Link(SkippedLink),
     /// Anything else: no permission, a full disk, a file that another program holds. It is listed, and tried again later.
     #[error("{0}")]
     Failed(String),
@@ -133,7 +138,7 @@ pub trait Folder {
     }
 
     /// `None` if the disk does not tell. The trash then has no bound.
-    async fn room(&self) -> Option<Room> {
+    async fn measure_space(&self) -> Option<DiskSpace> {
         None
     }
 
@@ -162,6 +167,17 @@ pub trait Folder {
 
     /// Whether another program has a file open, as far as the system tells. This may be slow.
     async fn is_open(&self, name: &Name) -> Result<bool, FolderError>;
+
+    /// Those of these files that are [open](Folder::is_open). A disk that tells its size asks the system once for all of them.
+    async fn find_open(&self, names: &[Name]) -> BTreeSet<Name> {
+        let mut open = BTreeSet::new();
+        for name in names {
+            if self.is_open(name).await == Ok(true) {
+                open.insert(name.clone());
+            }
+        }
+        open
+    }
 
     /// Renames a file in one step, and **never replaces** anything: then it fails with [`FolderError::Occupied`].
     async fn rename(&self, from: &Name, to: &Name) -> Result<(), FolderError>;
