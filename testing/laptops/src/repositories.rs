@@ -52,7 +52,7 @@ fn race_for_blob(run: &mut Run, users: &mut [GitUser], [one, other]: [usize; 2])
         users[one].run(&mut run.world(), command);
         run.come_to_rest(PROMPTLY, None)?;
     }
-    users[one].run(&mut run.world(), Command::Prune);
+    users[one].run(&mut run.world(), Command::Repack);
     users[other].run(&mut run.world(), Command::Commit);
     run.come_to_rest(PROMPTLY, None)
 }

@@ -19,7 +19,7 @@ use gossamer_world::small_file::Durability;
 use tokio::sync::mpsc;
 
 use super::desktop;
-use super::merge::explain_merge;
+use super::merge::{explain_kept, explain_merge};
 use super::meter::Meter;
 use super::status::{explain_held, judge};
 use super::summary::Summary;
@@ -271,6 +271,13 @@ impl<'a> Reporter<'a> {
                 "gossamer: nor are {} more; --status lists them",
                 size::count((new.len() - MAX_NAMES_SHOWN) as u64)
             );
+        }
+        for name in &now.conflicts {
+            if let Some(kept) = explain_kept(self.state.root(), name)
+                && !before.conflicts.contains(name)
+            {
+                tell!("gossamer: conflict: {kept}");
+            }
         }
         if (&now.held_here, &now.held_there) != (&before.held_here, &before.held_there) {
             explain_held(now, self.state).for_each(|(sentence, _)| tell!("gossamer: {sentence}"));

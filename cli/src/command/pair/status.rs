@@ -7,7 +7,7 @@ use gossamer_pair::state::status::{Remains, Status};
 use gossamer_pair::state::{Pairing, StateFolder};
 use serde::Serialize;
 
-use super::merge::explain_merge;
+use super::merge::{explain_kept, explain_merge};
 use super::trash::TrashUsage;
 use crate::args::Common;
 use crate::failure::{FAILED, Failure, USAGE};
@@ -103,9 +103,10 @@ fn describe(state: &StateFolder, pairing: &Pairing, status: &Status, is_running:
     );
     let unsynced: Vec<String> =
         remains.unsynced.iter().map(|left| format!("{}: {}", left.name, left.why)).collect();
-    let explain = |copy: &String| match explain_merge(state.root(), copy) {
-        Some(merge) => format!("{copy} is a git repository. {merge}"),
-        None => copy.clone(),
+    let explain = |copy: &String| match (explain_kept(state.root(), copy), explain_merge(state.root(), copy)) {
+        (Some(kept), _) => kept,
+        (None, Some(merge)) => format!("{copy} is a git repository. {merge}"),
+        (None, None) => copy.clone(),
     };
     let conflicts: Vec<String> = remains.conflicts.iter().map(explain).collect();
     let lists =

@@ -121,6 +121,86 @@ fn from_clone_to_deletion() {
     assert_eq!(anna.tree(), ben.tree());
 }
 
+/// A move to a name that is refused deletes nothing, even if git has rewritten `HEAD` since. A commit beside a move is reported.
+#[test]
+fn refused_and_concurrent_moves() {
+    let Some(hosts) = start_hosts() else { return };
+    let (_admin, anna, ben) = found(&hosts);
+    work(&anna, "code", "git init -q -b main --template=; commit one");
+    anna.sync();
+    ben.sync();
+
+    let refused = r#""$(printf 'line\nbreak')""#;
+    work(&anna, "", &format!("mv code {refused}; git -C {refused} switch -qc topic"));
+    anna.pair("--yes").fails(1, "code/.git/ is not synced: it was moved to line");
+    assert_eq!((count_changes(&ben.sync()), read_log(&ben, "code")), (0, "one".into()));
+
+    work(&anna, "", &format!("mv {refused} new"));
+    work(&ben, "code", "commit two");
+    anna.sync();
+    let said = ben.pair("--yes").stderr;
+    let merge = said.lines().find_map(|line| line.split_once("run in its new folder: ")).expect(&said).1;
+    assert!(ben.pair("--status").exit(4).text().contains(merge));
+    work(&ben, "new", merge);
+    assert_eq!(read_log(&ben, "new"), "one two");
+    work(&ben, "", "rm -rf code");
+    assert_eq!(ben.pair("--yes --json").ok().json().pop().unwrap()["conflicts"], json!([]));
+}
+
+/// Lost objects return, also beside a commit. So does a packed repository from the trash.
+#[test]
+fn lost_objects_and_the_trash() {
+    let Some(hosts) = start_hosts() else { return };
+    let (_admin, anna, ben) = found(&hosts);
+    work(&anna, "code", "git init -q -b main --template=; commit one; git gc -q; commit two");
+    anna.sync();
+    work(&anna, "code", "rm -rf .git/objects/??");
+    assert_eq!((&anna.sync()["deleted_there"], read_log(&anna, "code")), (&json!(0), "one two".into()));
+    work(&anna, "code", "commit three; rm -f .git/objects/pack/*.pack");
+    anna.sync();
+    ben.sync();
+    assert_eq!([read_log(&anna, "code"), read_log(&ben, "code")], ["one three two"; 2]);
+
+    work(&anna, "code", "git gc -q");
+    anna.sync();
+    ben.sync();
+    assert_eq!(work(&ben, "code", "git count-objects"), "0 objects, 0 kilobytes\n");
+    work(&anna, "", "rm -rf code");
+    anna.pair("--yes").ok();
+    ben.pair("--yes").ok();
+    ben.pair("--restore code").ok();
+    assert_eq!(read_log(&ben, "code"), "one three two");
+}
+
+/// The objects of a private repository are private before its first transaction. A hook that a mount has linked holds up nothing.
+#[test]
+fn private_folder_and_linked_hook() {
+    if lacks(&[Need::Fuse]) {
+        return;
+    }
+    let Some(hosts) = start_hosts() else { return };
+    let (_admin, anna, ben) = found(&hosts);
+    let in_mount = |script: &str| {
+        let mount = "mkdir -p mnt; gossamer mount family/docs/ mnt --";
+        ben.sh(&format!("{mount} sh -ec 'cd mnt/code/.git; {script}'")).ok().text()
+    };
+    anna.write("other", "other");
+    anna.sync();
+    ben.sync();
+    work(&anna, "code", "git init -q -b main --template=; commit one; chmod 700 .git; touch .git/index.lock");
+    anna.pair("").fails(1, "is locked");
+    assert_eq!(in_mount("stat -c %a .; ls"), "700\nobjects\n");
+    work(&anna, "code", "rm .git/index.lock");
+    anna.sync();
+
+    in_mount("mkdir hooks; ln -s ../../one hooks/post-merge");
+    assert!(ben.pair("").ok().stderr.contains("hooks/post-merge is not synced: it is a symbolic link"));
+    work(&anna, "code", "commit two");
+    anna.pair("").ok();
+    ben.pair("").ok();
+    assert_eq!(read_log(&ben, "code"), "one two");
+}
+
 /// Watches follow commits, also those of a mount. A stale lock on either side is reported.
 #[test]
 fn beside_a_mount_and_locks() {
@@ -199,6 +279,9 @@ fn after_the_last_release() {
     }
     work(&anna, "code", "rm .git/index.lock; commit two");
     anna.pair("").fails(1, "level 5");
+    let stored = anna.sh("gossamer ls -r family/docs/code/.git/objects/").ok().text();
+    let commit = work(&anna, "code", "git rev-parse HEAD HEAD~");
+    assert_eq!(Vec::from_iter(commit.lines().map(|id| stored.contains(&id[2..]))), [false, true]);
     assert_eq!(
         (ben.pair("").ok().stderr.contains("conflict"), read_log(&ben, "code")),
         (false, "one".into())

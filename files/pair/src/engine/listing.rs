@@ -8,7 +8,8 @@ use std::cell::RefCell;
 
 use crate::batch::{Guard, Halt, Sides};
 use crate::plan::{Planner, Tree};
-use crate::{Change, Feed, Folder, Name, STATE_FOLDER, Skip, Store, Trouble};
+use crate::sets::git;
+use crate::{Change, Feed, Folder, Name, Record, STATE_FOLDER, Skip, Store, Trouble};
 
 /// A whole listing from one epoch.
 pub(super) struct Listing<F> {
@@ -31,7 +32,10 @@ pub(super) async fn list_store<S: Sides>(
         for (text, record) in page {
             guard.store.index = guard.store.index.max(record.version);
             match admit_name(guard.folder(), &text) {
-                Ok(Some(name)) => tree.borrow_mut().see_listed(&name, record),
+                Ok(Some(name)) => {
+                    tree.borrow_mut().see_listed(&name, record);
+                    doubt_linked_hook(guard.store(), &mut tree.borrow_mut(), &name, record);
+                }
                 Ok(None) => {}
                 Err(trouble) => {
                     tree.borrow_mut().new_names.see_refused_there(&text, Some(record));
@@ -46,9 +50,14 @@ pub(super) async fn list_store<S: Sides>(
 }
 
 /// Says whether the change concerns the pair.
-pub(super) fn follow_change(folder: &impl Folder, planner: &mut Planner, change: Change) -> bool {
-    match admit_name(folder, &change.name) {
-        Ok(Some(name)) => planner.tree.follow(&name, change.index, change.record),
+pub(super) fn follow_change<S: Sides>(guard: &Guard<'_, S>, planner: &mut Planner, change: Change) -> bool {
+    match admit_name(guard.folder(), &change.name) {
+        Ok(Some(name)) => {
+            planner.tree.follow(&name, change.index, change.record);
+            if let Some(record) = change.record {
+                doubt_linked_hook(guard.store(), &mut planner.tree, &name, record);
+            }
+        }
         Ok(None) => return false,
         Err(trouble) => {
             planner.tree.new_names.see_refused_there(&change.name, change.record);
@@ -56,6 +65,13 @@ pub(super) fn follow_change(folder: &impl Folder, planner: &mut Planner, change:
         }
     }
     true
+}
+
+/// A hook that is a link never arrives. The store says so when it is asked about the name, and the repository then travels without it.
+fn doubt_linked_hook(store: &impl Store, tree: &mut Tree, name: &Name, record: Record) {
+    if git::is_hook(name) && store.is_link(name, record) {
+        tree.doubt_there(name);
+    }
 }
 
 /// `None` for a name that is left out in silence.

@@ -377,7 +377,7 @@ impl<'a, S: Sides> Session<'a, S> {
             changes => {
                 for change in changes?.into_iter().flatten() {
                     self.guard.store.index = self.guard.store.index.max(change.index);
-                    self.has_news |= follow_change(self.guard.folder(), &mut self.planner, change);
+                    self.has_news |= follow_change(&self.guard, &mut self.planner, change);
                 }
             }
         }

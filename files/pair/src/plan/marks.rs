@@ -2,7 +2,7 @@
 //!
 //! # Invariants
 //! - A mark is saved in the same commit as the rows, and so before any step that follows from it.
-//! - A mark only ever makes a step wait, or keeps a file in another place. One that is outdated loses nothing.
+//! - A mark only ever makes a step wait, keeps a file in another place, or is reported. One that is outdated loses nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
@@ -29,10 +29,12 @@ pub(crate) enum Mark {
     HeldThere = 6,
     /// The user has decided against this old file. The value is its modification time.
     Rejected = 7,
+    /// This git repository was deleted on one side and changed on the other. It is listed as a conflict.
+    KeptRepository = 8,
 }
 
 impl Mark {
-    pub(crate) const ALL: [Mark; 8] = [
+    pub(crate) const ALL: [Mark; 9] = [
         Mark::MountPoint,
         Mark::OldFile,
         Mark::Lost,
@@ -41,6 +43,7 @@ impl Mark {
         Mark::HeldHere,
         Mark::HeldThere,
         Mark::Rejected,
+        Mark::KeptRepository,
     ];
 
     pub(super) fn of_held(side: Side) -> Mark {

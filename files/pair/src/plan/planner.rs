@@ -64,16 +64,15 @@ impl Planner {
             deletions.is_held = true;
             deletions.held_folder = tree.marks.list(Mark::of_held(side)).next().cloned();
         }
-        let (renames, touched) = Default::default();
         Planner {
             tree,
             work_queue,
-            renames,
+            renames: Renames::default(),
             last_copy_guard: LastCopyGuard::default(),
             old_files: OldFiles::default(),
             repositories: Repositories::default(),
             mode,
-            touched,
+            touched: BTreeSet::new(),
             files_at_listing: None,
             has_explored: false,
             order: None,
@@ -165,7 +164,8 @@ impl Planner {
         // A deletion that went ahead of these could be half of a rename, or part of a restore.
         let is_explored = is_idle(self) && !self.old_files.is_pending();
         if is_explored {
-            (self.has_explored, self.files_at_listing) = (true, None);
+            self.has_explored = true;
+self.files_at_listing = None;
         }
         let order = self.take_due_order();
         let is_explored = is_explored && self.has_explored;
@@ -220,17 +220,24 @@ impl Planner {
         wall_clock: Modified,
         is_preview: bool,
     ) -> Turn {
-        let Planner { tree, work_queue, touched, mode, .. } = self;
-        let (mode, is_due, wants_listing) = (*mode, false, false);
-        let context =
-            Context { tree, work_queue, touched, mode, is_preview, now, wall_clock, is_due, wants_listing };
-        self.repositories.take_turn(context)
+        self.repositories.take_turn(Context {
+            tree: &mut self.tree,
+            work_queue: &mut self.work_queue,
+            touched: &mut self.touched,
+            mode: self.mode,
+            is_preview,
+            now,
+            wall_clock,
+            is_due: false,
+            wants_listing: false,
+        })
     }
 
     /// Claims the next tasks of a lane. There may be none.
     pub(crate) fn take_batch(&mut self, lane: Lane, now: Duration) -> Vec<Task> {
         let max_tasks = if lane == Lane::Small { MAX_BATCH_TASKS } else { MAX_LARGE_BATCH_TASKS };
-        let (mut tasks, mut batch_bytes) = (Vec::new(), 0_u64);
+        let mut tasks = Vec::new();
+let mut batch_bytes = 0_u64;
         while let Some((name, bytes)) = choose_next(&self.tree, &mut self.work_queue, lane)
             && tasks.len() < max_tasks
             && (batch_bytes == 0 || batch_bytes.saturating_add(bytes) <= MAX_BATCH_BYTES)
@@ -420,7 +427,7 @@ impl Planner {
     }
 
     pub(crate) fn report(&self) -> Report {
-        self.repositories.complete_report(Report {
+        self.repositories.complete_report(&self.tree, Report {
             files: self.tree.files,
             conflicts: self.tree.conflicts.iter().cloned().collect(),
             unsynced: self.work_queue.troubles.list(),

@@ -282,7 +282,7 @@ impl Tree {
         }
     }
 
-    pub(super) fn doubt_there(&mut self, name: &Name) {
+    pub(crate) fn doubt_there(&mut self, name: &Name) {
         self.update(name, |row, _| row.there = There::Unconfirmed);
     }
 

@@ -174,6 +174,11 @@ pub trait Store {
         false
     }
 
+    /// Whether this record is a symbolic link. [`Store::stat`] refuses one that is a git hook as [`StoreError::Unsupported`].
+    fn is_link(&self, _name: &Name, _record: Record) -> bool {
+        false
+    }
+
     /// Copies exactly this version of `from`, with its attributes, if the condition holds for `to`. Sends no content. Returns the version
     /// of `to`. After any failure that has changed nothing, the engine uploads the file instead.
     async fn copy(

@@ -3,8 +3,9 @@
 //! # Invariants
 //! - Nothing is overwritten, and nothing is put into an existing `.git` folder: a former reference would take commits back.
 //! - A repository returns in the state in which it was deleted, and a database without the journals of another time.
+//! - `HEAD` is the first file of a repository to enter the trash, and the first to leave it. Without it, the rest is not restored.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gossamer_client::sqlite;
 
@@ -66,6 +67,14 @@ pub async fn restore_files(
     if within.is_empty() {
         return Err(RestoreError::NotInTrash);
     }
+    let mut restored = Vec::new();
+    for repository in BTreeSet::from_iter(within.iter().filter_map(|(name, _)| git::find_repository(name))) {
+        let head = git::name_head(repository);
+        if !latest.contains_key(&head) && !is_in_repository(folder, &head).await {
+            let why = "the trash has only a part of this git repository; try `gossamer undo`".to_owned();
+            restored.push(Restored { original: Name::of_valid(repository), outcome: Err(FolderError::Failed(why)) });
+        }
+    }
     let mut missing = Vec::new();
     for (name, file) in within {
         let exists = matches!(folder.look(name).await, Ok(Found::File(_) | Found::Folder));
@@ -78,10 +87,9 @@ pub async fn restore_files(
     }
     // Without it, neither git nor a sync finds a repository with parts missing.
     missing.sort_by_key(|file| file.original().leaf() == "HEAD");
-    if missing.is_empty() {
+    if missing.is_empty() && restored.is_empty() {
         return Err(RestoreError::NothingMissing);
     }
-    let mut restored = Vec::new();
     for file in missing {
         restored.push(Restored { original: file.original().clone(), outcome: move_back(folder, file).await });
     }
@@ -199,5 +207,18 @@ mod tests {
             [&object, "a/.git/packed-refs", "a/books.db", "a/.git/HEAD"]
         );
         assert!(dir.path().join("a/.git/refs").is_dir());
+    }
+
+    #[tokio::test]
+    async fn a_partly_evicted_repository_is_refused() {
+        let dir = tempfile::tempdir().unwrap();
+        for name in ["a/.git/packed-refs", "a/plan"] {
+            trash(dir.path(), "2020-01-01", name).await;
+        }
+        fs::remove_dir_all(dir.path().join("a")).unwrap();
+        let restored = restore_files(&open(dir.path()), &Name::of_valid("a"), None).await.unwrap();
+        let outcomes = Vec::from_iter(restored.iter().map(|file| (file.original.as_str(), file.outcome.is_ok())));
+        assert_eq!(outcomes, [("a/.git/", false), ("a/plan", true)]);
+        assert!(!dir.path().join("a/.git").exists());
     }
 }

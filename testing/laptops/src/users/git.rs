@@ -23,7 +23,10 @@ pub(crate) enum Command {
     /// Gives up the last commit.
     Reset,
     CollectGarbage,
+    /// Unused objects go without a new pack, so they are fetched again.
     Prune,
+    /// The same with a new pack.
+    Repack,
     /// `rm -rf .git`
     Delete,
 }
@@ -39,6 +42,12 @@ fn write(path: &str, file: GitFile) -> Write {
 
 fn write_object(object: u32) -> Write {
     write(&format!("objects/{:02x}/{object:038x}", object % 2), GitFile::Object(object))
+}
+
+fn write_pack(world: &mut World, tip: u32) -> Write {
+    let pack = world.history.packs.len() as u32;
+    world.history.packs.push(world.history.list_needed(Some(tip)));
+    write(&format!("objects/pack/pack-{pack}.pack"), GitFile::Pack(pack))
 }
 
 fn write_tip(commit: u32) -> [Write; 2] {
@@ -87,7 +96,8 @@ impl GitUser {
             12..28 => Command::Reset,
             28..34 => Command::CollectGarbage,
             // In a mount, that could take an object from a laptop's next commit, as it could from another git.
-            34..50 if is_laptop => Command::Prune,
+            34..39 if is_laptop => Command::Prune,
+            39..50 if is_laptop => Command::Repack,
             50 if is_laptop => Command::Delete,
             _ => Command::Commit,
         }
@@ -117,6 +127,11 @@ impl GitUser {
             }
             (Command::CollectGarbage, _) => self.collect_garbage(world, &repository, tip),
             (Command::Prune, _) => self.prune(world, &repository, tip),
+            (Command::Repack, _) => {
+                let (path, pack) = write_pack(world, tip);
+                self.set(world, &format!("{REPOSITORY}/{path}"), pack.map(Content::Git));
+                self.prune(world, &repository, tip);
+            }
             (Command::Delete, _) => self.delete(world, tip),
             (Command::Commit | Command::Reset, _) => {
                 let commit = self.commit(world, &repository);
@@ -144,10 +159,8 @@ impl GitUser {
     }
 
     fn collect_garbage(&mut self, world: &mut World, repository: &Repository, tip: u32) {
-        let pack = world.history.packs.len() as u32;
-        world.history.packs.push(world.history.list_needed(Some(tip)));
         let packed = [
-            write(&format!("objects/pack/pack-{pack}.pack"), GitFile::Pack(pack)),
+            write_pack(world, tip),
             write("packed-refs", GitFile::Reference(tip)),
         ];
         let old =

@@ -22,7 +22,7 @@ use super::trash::Trash;
 use super::{Guard, Outcome, Sides, conclude};
 use crate::plan::Fact;
 use crate::plan::repository::{Ending, Job, Member, Plan, Verdict, View, Work};
-use crate::{FolderError, Name, Side, StoreError, Verb};
+use crate::{Condition, FolderError, Name, Part, Side, Store, StoreError, Transacted, Trouble, Verb};
 
 /// Why a job has ended early.
 enum Abort {
@@ -63,6 +63,7 @@ pub(crate) async fn run_job<S: Sides>(guard: Guard<'_, S>, Job { repository, wor
     let ended = match work {
         Work::Digest(files) => Box::pin(Downloads::new(guard).read_digests(&files)).await,
         Work::Survey(known) => Box::pin(Surveyor { guard }.begin(&repository, &known)).await,
+        Work::Probe => Box::pin(probe_transactions(guard, &repository)).await,
         Work::Act(plan) => Box::pin(carry_out(guard, &log, &plan)).await,
         Work::Predict(verdict, view) => {
             log.note(predict(guard, verdict, &view));
@@ -79,6 +80,15 @@ pub(crate) async fn run_job<S: Sides>(guard: Guard<'_, S>, Job { repository, wor
     }
     Box::pin(Eviction(Trash { guard, log: &log }).trim_if_grown()).await;
     conclude(guard, log).await
+}
+
+/// It does not matter whether the condition holds.
+async fn probe_transactions<S: Sides>(guard: &Guard<'_, S>, repository: &Name) -> Result<Ending, Abort> {
+    let part = Part::Require { name: repository.clone(), condition: Condition::IfAbsent };
+    match guard.store().transact(vec![part]).await? {
+        Transacted::Unavailable => Err(Failure::from(Trouble::NoTransactions).into()),
+        Transacted::Applied { .. } | Transacted::Refuted { .. } => Ok(Ending::Probed),
+    }
 }
 
 async fn carry_out<S: Sides>(guard: &Guard<'_, S>, log: &Log, plan: &Plan) -> Result<Ending, Abort> {

@@ -25,6 +25,17 @@ use crate::{Folder, FolderError, Found, Hash, Name, Side, Skip, Stop, Store, Tro
 /// Nearly every command that changes a repository takes the lock of one of these.
 const MAIN_FILES: [&str; 2] = ["index", "HEAD"];
 
+/// The order in which the files of a state are placed.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Rank {
+    Plain,
+    /// It names other files.
+    List,
+    OtherHead,
+    /// Without it, a new repository is none to git.
+    MainHead,
+}
+
 pub(super) struct Receiver<'a, S> {
     pub(super) guard: &'a Guard<'a, S>,
     pub(super) log: &'a Log,
@@ -103,14 +114,13 @@ impl<S: Sides> Receiver<'_, S> {
         self.plan.view.files.iter().filter(|member| member.differs())
     }
 
-    /// Without its `HEAD`, a new repository is none to git.
-    fn rank(&self, name: &Name) -> (bool, bool, bool) {
-        let is_list = matches!(name.leaf(), "index" | "tables.list" | "commit-graph-chain");
-        (
-            name.parent() == self.plan.view.repository.as_str() && name.leaf() == "HEAD",
-            name.leaf() == "HEAD",
-            is_list,
-        )
+    fn rank(&self, name: &Name) -> Rank {
+        match name.leaf() {
+            "HEAD" if name.parent() == self.plan.view.repository.as_str() => Rank::MainHead,
+            "HEAD" => Rank::OtherHead,
+            "index" | "tables.list" | "commit-graph-chain" => Rank::List,
+            _ => Rank::Plain,
+        }
     }
 
     /// Checks both sides. From then on, git leaves alone what is going to change.

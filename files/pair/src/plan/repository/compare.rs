@@ -87,6 +87,10 @@ impl Comparison<'_> {
             (false, false) if !objects.pruned_here.is_empty() && folders[0].version.is_some() => {
                 Verdict::Remove(Side::There)
             }
+            // It was deleted here before its first transaction.
+            (false, false) if !folders[0].is_here && tree.row(folders[0].name.as_str()).is_same_there() => {
+                Verdict::Remove(Side::There)
+            }
             (false, false) => return Ok(None),
         }))
     }

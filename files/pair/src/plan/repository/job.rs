@@ -20,6 +20,8 @@ pub(crate) struct Job {
 pub(crate) enum Work {
     /// Read the digests of these files.
     Digest(Vec<(Member, Side)>),
+    /// Ask whether the cluster has transactions. Without them, the objects would be stored in vain.
+    Probe,
     /// List the repository on the disk.
     Survey(Rc<KnownFolders>),
     Act(Box<Plan>),
@@ -45,6 +47,8 @@ pub(crate) struct Plan {
 pub(crate) enum Ending {
     /// With the hash and the digest of each content.
     Digested(Vec<(Hash, Hash)>),
+    /// The cluster has transactions.
+    Probed,
     Surveyed(Survey),
     /// With the version of the last transaction.
     Sent(u64),

@@ -1,12 +1,14 @@
 //! Plans each git repository as a whole (ADR 140). Its names have rows like all others, but `steps` lets them do little by themselves.
 //!
 //! - `view`: the rows of one repository; `compare`: which side has changed it; `progress`: its way to a `job`
+//! - `accidents`: what must not spread to the other side
 //! - this file: when each repository is considered, and which ones are listed as waiting
 //!
 //! # Invariants
 //! - A repository has one job at a time. While that changes a side, none of its names takes a step.
 //! - A repository that has waited for [`PATIENCE`] is listed. A single run then leaves it alone, and a watch goes on trying.
 
+mod accidents;
 mod compare;
 mod job;
 mod progress;
@@ -19,17 +21,18 @@ use std::time::Duration;
 
 pub(crate) use self::compare::Verdict;
 pub(crate) use self::job::{Ending, Job, KnownFolders, Plan, Survey, Work};
-use self::progress::{Next, Progress, SHORT_PAUSE};
+use self::progress::{Next, Progress, SHORT_PAUSE, check_removal};
 use self::steps::Presence;
 pub(super) use self::steps::{adapt_step, is_deleted_by_job};
 pub(crate) use self::view::{Member, Subfolder, View};
-use super::row::{Agreed, Here, Row, Synced, There};
+use super::marks::Mark;
+use super::row::{Agreed, Here, Row, There};
 use super::task::StepError;
 use super::tree::Tree;
 use super::work_queue::WorkQueue;
 use crate::base::Notes;
 use crate::sets::git;
-use crate::{Mode, Modified, Name, Report, RepositoryWait, Side, Trouble, Unsynced, conflict};
+use crate::{Hold, Mode, Modified, Name, Report, RepositoryWait, Side, Trouble, Unsynced, conflict};
 
 /// How long a repository waits before it is listed.
 const PATIENCE: Duration = Duration::from_secs(6);
@@ -92,7 +95,8 @@ struct Repository {
     due: Option<Duration>,
     /// The store is listed again when the pause is over.
     is_refuted: bool,
-    awaited_consent: Option<Side>,
+    /// It is due to be removed from this side, and may not be yet.
+    awaited_removal: Option<Side>,
     waiting_since: Option<Duration>,
     attempts: u32,
     failures: u32,
@@ -111,7 +115,8 @@ impl Repositories {
     pub(crate) fn load(&mut self, saved: BTreeMap<Name, Notes>) {
         for (name, notes) in saved {
             let repository = self.all.entry(name).or_default();
-            (repository.progress.notes, repository.is_dirty) = (notes, true);
+            repository.progress.notes = notes;
+repository.is_dirty = true;
         }
     }
 
@@ -153,7 +158,8 @@ impl Repositories {
     /// Notes that both sides have been read anew.
     pub(super) fn refresh(&mut self) {
         for repository in self.all.values_mut() {
-            (repository.is_dirty, repository.is_rechecked) = (true, true);
+            repository.is_dirty = true;
+repository.is_rechecked = true;
             repository.waiting_since.take_if(|_| repository.trouble.is_some());
         }
     }
@@ -164,7 +170,8 @@ impl Repositories {
 
     /// Considers the repositories that may have something to do, and returns their jobs.
     pub(super) fn take_turn(&mut self, mut context: Context<'_>) -> Turn {
-        let (context, listed) = (&mut context, self.list_unsynced());
+        let context = &mut context;
+let listed = self.list_unsynced();
         let mut ended = BTreeSet::new();
         for (name, ending) in mem::take(&mut self.endings) {
             if let Some(repository) = self.all.get_mut(&name) {
@@ -172,15 +179,15 @@ impl Repositories {
                 ended.insert(name);
             }
         }
-        let unstored_heads = self.list_unstored_heads(context.tree);
         let mut room = MAX_JOBS.saturating_sub(self.all.values().filter(|other| other.is_running).count());
         let mut jobs = Vec::new();
         for (name, repository) in &mut self.all {
             // Its names are planned first. The next turn follows at once.
             let is_unplanned = ended.contains(name) && !context.work_queue.unsorted.is_empty();
-            if let Some(work) = repository.consider(name, context, &unstored_heads, room > 0 && !is_unplanned)
+            if let Some(work) = repository.consider(name, context, room > 0 && !is_unplanned)
             {
-                (repository.is_running, room) = (true, room - 1);
+                repository.is_running = true;
+room -= 1;
                 jobs.push(Job { repository: name.clone(), work });
             }
         }
@@ -192,16 +199,6 @@ impl Repositories {
             !(is_gone && is_idle && repository.trouble.is_none() && !context.tree.gates.contains_key(name))
         });
         Turn { jobs, wants_listing: context.wants_listing, has_news: listed != self.list_unsynced() }
-    }
-
-    /// The inodes of `HEAD` in the repositories that the store lacks. If one is a renamed repository, its former name stays until then.
-    fn list_unstored_heads(&self, tree: &Tree) -> BTreeSet<u64> {
-        let unstored = self.all.iter().filter(|(_, other)| other.presence.here && !other.presence.there);
-        let find_inode = |(name, _): (&Name, _)| match tree.row(git::name_head(name.as_str()).as_str()).here {
-            Here::File(local) => Some(local.file.stamp.inode),
-            _ => None,
-        };
-        unstored.filter_map(find_inode).collect()
     }
 
     /// Whether all that have something to do are listed.
@@ -226,11 +223,11 @@ impl Repositories {
         self.all.iter().filter_map(describe).collect()
     }
 
-    /// Adds the repositories that wait, and those that are conflict copies.
-    pub(super) fn complete_report(&self, mut report: Report) -> Report {
-        let copies =
-            self.all.iter().filter(|(name, repository)| repository.presence.here && conflict::is_copy(name));
-        report.conflicts.extend(copies.map(|(name, _)| name.clone()));
+    /// Adds the repositories that wait, and the conflicts.
+    pub(super) fn complete_report(&self, tree: &Tree, mut report: Report) -> Report {
+        let is_conflict = |name: &Name| conflict::is_copy(name) || tree.marks.has(Mark::KeptRepository, name);
+        let conflicts = self.all.iter().filter(|(name, other)| other.presence.here && is_conflict(name));
+        report.conflicts.extend(conflicts.map(|(name, _)| name.clone()));
         report.conflicts.sort();
         report.unsynced.extend(self.list_unsynced());
         report.unsynced.sort_by(|one, other| one.name.cmp(&other.name));
@@ -243,7 +240,6 @@ impl Repository {
         &mut self,
         name: &Name,
         context: &mut Context<'_>,
-        unstored_heads: &BTreeSet<u64>,
         has_room: bool,
     ) -> Option<Work> {
         if self.is_running || self.is_finished {
@@ -252,20 +248,21 @@ impl Repository {
         let now = context.now;
         context.is_due = self.due.take_if(|due| *due <= now).is_some();
         if context.is_due && mem::take(&mut self.is_refuted) {
-            (context.wants_listing, self.is_dirty) = (true, true);
+            context.wants_listing = true;
+self.is_dirty = true;
             return None;
         }
         self.is_dirty |= context.is_due;
-        if !self.is_dirty && self.awaited_consent.is_none() {
-            return None;
+        if let Some(side) = self.awaited_removal {
+            match check_removal(name, side, context) {
+                None => {
+                    self.awaited_removal = None;
+                    self.note_change();
+                }
+                Some(Next::Hold(..)) => self.is_dirty |= self.waiting_since.is_none(),
+                Some(_) => {}
+            }
         }
-        let head = git::name_head(name.as_str());
-        let is_moved = |synced: Synced| unstored_heads.contains(&synced.file.stamp.inode);
-        let may_remove_there = context.work_queue.deletions(Side::There).is_permitted(&head)
-            && !context.tree.row(head.as_str()).synced().is_some_and(is_moved);
-        let may_remove_here = context.work_queue.deletions(Side::Here).is_permitted(&head);
-        let may_remove = |side| if side == Side::Here { may_remove_here } else { may_remove_there };
-        self.is_dirty |= self.awaited_consent.is_some_and(may_remove);
         if !self.is_dirty || !has_room {
             return None;
         }
@@ -274,8 +271,11 @@ impl Repository {
             self.waiting_since.take_if(|_| self.progress.is_moving_objects(context));
             return None;
         }
-        (self.is_dirty, self.due, self.is_refuted, self.awaited_consent) = (false, None, false, None);
-        let next = self.progress.advance(name, context, may_remove);
+        self.is_dirty = false;
+        self.due = None;
+        self.is_refuted = false;
+        self.awaited_removal = None;
+        let next = self.progress.advance(name, context);
         self.follow(next, context)
     }
 
@@ -289,12 +289,15 @@ impl Repository {
             }
             Next::Rest => self.note_success(),
             Next::Lag(pause) => {
-                (self.is_dirty, self.due, self.waiting_since) = (true, Some(now + pause), None)
+                self.is_dirty = true;
+self.due = Some(now + pause);
+self.waiting_since = None;
             }
             Next::Consent(side) => {
                 self.note_success();
-                self.awaited_consent = Some(side);
+                self.awaited_removal = Some(side);
             }
+            Next::Hold(side, hold) => self.hold_removal(side, hold, now),
             Next::Wait(_, pause) if now < *self.waiting_since.get_or_insert(now) + PATIENCE => {
                 self.due = Some(now + pause);
             }
@@ -311,6 +314,18 @@ impl Repository {
         None
     }
 
+    /// Every move waits here until its new name is synced. So a single run goes on trying, and only a long wait is listed.
+    fn hold_removal(&mut self, side: Side, hold: Hold, now: Duration) {
+        self.awaited_removal = Some(side);
+        let listed_at = *self.waiting_since.get_or_insert(now) + PATIENCE;
+        if now < listed_at {
+            self.due = Some(listed_at);
+        } else {
+            self.trouble = Some(Trouble::Held(hold));
+            self.is_rechecked = false;
+        }
+    }
+
     fn end_job(&mut self, name: &Name, ending: Ending, context: &mut Context<'_>) {
         self.is_running = false;
         if context.tree.gates.get(name) == Some(&Gate::Closed) {
@@ -321,9 +336,13 @@ impl Repository {
         match ending {
             Ending::Digested(digests) => {
                 progress.notes.digests.extend(digests);
-                (progress.has_unsaved_notes, self.is_dirty) = (true, true);
+                progress.has_unsaved_notes = true;
+self.is_dirty = true;
             }
-            Ending::Surveyed(survey) => (progress.survey, self.is_dirty) = (Some(survey), true),
+            Ending::Surveyed(survey) => {
+progress.survey = Some(survey);
+self.is_dirty = true;
+}
             Ending::Sent(version) => {
                 progress.written = version;
                 progress.clear_journal();
@@ -339,6 +358,10 @@ impl Repository {
                 progress.has_unsaved_notes = true;
                 self.note_change();
             }
+            Ending::Probed => {
+                progress.has_transactions = true;
+                self.note_change();
+            }
             Ending::Predicted => self.is_finished = true,
             Ending::Refuted => self.refute(context),
             Ending::Failed(StepError::Changed) => self.repeat(None, context),
@@ -347,7 +370,10 @@ impl Repository {
     }
 
     fn note_success(&mut self) {
-        (self.waiting_since, self.attempts, self.failures, self.trouble) = (None, 0, 0, None);
+        self.waiting_since = None;
+self.attempts = 0;
+self.failures = 0;
+self.trouble = None;
     }
 
     fn note_change(&mut self) {
@@ -380,7 +406,9 @@ impl Repository {
     }
 
     fn list(&mut self, trouble: Trouble, pause: Duration, context: &Context<'_>) {
-        (self.trouble, self.is_rechecked, self.due) = (Some(trouble), false, Some(context.now + pause));
+        self.trouble = Some(trouble);
+self.is_rechecked = false;
+self.due = Some(context.now + pause);
         self.is_finished = context.mode == Mode::Once;
     }
 }

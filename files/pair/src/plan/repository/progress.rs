@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
+use super::accidents::{hold_removal, mark_if_kept, refetch_lost_objects};
 use super::compare::{Comparison, Headless, Verdict};
 use super::job::{KnownFolders, Plan, Survey, Work};
 use super::steps::Presence;
@@ -17,7 +18,7 @@ use crate::base::Notes;
 use crate::plan::ignore_file::lacks_rules;
 use crate::plan::row::Content;
 use crate::sets::git::{self, Role};
-use crate::{Mode, Name, RepositoryWait, Side};
+use crate::{Hold, Mode, Name, RepositoryWait, Side};
 
 /// A side is at rest when it has not changed for this long. Commands such as `git rebase` hold no lock between their steps.
 const QUIET: Duration = Duration::from_secs(2);
@@ -38,6 +39,8 @@ pub(super) enum Next {
     Lag(Duration),
     /// The deletions on this side need permission.
     Consent(Side),
+    /// It stays on this side until its move has arrived there.
+    Hold(Side, Hold),
     Wait(RepositoryWait, Duration),
     /// Waiting will not help.
     Stuck(RepositoryWait),
@@ -56,18 +59,22 @@ struct Steady<T> {
 }
 
 impl<T: PartialEq> Steady<T> {
-    /// Says whether it has changed.
-    fn note(&mut self, value: T, now: Duration) -> bool {
-        let has_changed = value != self.value;
-        if has_changed {
+    fn note(&mut self, value: T, now: Duration) {
+        if value != self.value {
             *self = Steady { value, since: now };
         }
-        has_changed
     }
 
     fn find_pause(&self, now: Duration) -> Option<Duration> {
         Some((self.since + QUIET).saturating_sub(now)).filter(|pause| !pause.is_zero())
     }
+}
+
+/// What changes whenever the state in the store does.
+#[derive(Clone, Copy, Default, PartialEq)]
+struct StoredState {
+    last_version: u64,
+    lost_names: usize,
 }
 
 /// What is remembered of a repository between two turns.
@@ -80,23 +87,22 @@ pub(super) struct Progress {
     pub(super) survey: Option<Survey>,
     /// The version of our last transaction. The rows are complete up to it, even if the feed is behind.
     pub(super) written: u64,
+    /// The cluster has answered a transaction in this session.
+    pub(super) has_transactions: bool,
     known: Rc<KnownFolders>,
     /// How many names the disk has lost. Their stamps cannot tell when that was.
     lost_here: Steady<usize>,
-    /// The last version in the store, and how many names it has lost.
-    state_there: Steady<(u64, usize)>,
+    state_there: Steady<StoredState>,
     /// Every transaction writes `HEAD`, and needs no quiet time.
     is_transacted: bool,
     lagging_since: Option<Duration>,
 }
 
 impl Progress {
-    /// `may_remove` says whether the deletions on a side are permitted.
     pub(super) fn advance(
         &mut self,
         repository: &Name,
         context: &mut Context<'_>,
-        may_remove: impl Fn(Side) -> bool,
     ) -> Next {
         let mut folders = repository.ancestors().chain([repository.as_str()]);
         if folders.any(|folder| is_unknown_here(context.tree, &Name::of_valid(folder))) {
@@ -129,17 +135,24 @@ impl Progress {
         };
         if let Verdict::Remove(side) = verdict
             && presence.in_base
-            && !may_remove(side)
+            && let Some(next) = check_removal(repository, side, context)
         {
-            return Next::Consent(side);
+            return next;
         }
         if matches!(verdict, Verdict::Send | Verdict::Remove(Side::There)) && lacks_rules(context.tree) {
             return Next::Wait(RepositoryWait::Member(Name::of_valid(crate::IGNORE_FILE)), LOCK_PAUSE);
         }
+        if verdict == Verdict::Send && !self.has_transactions && !context.is_preview {
+            return Next::Start(Work::Probe);
+        }
+        mark_if_kept(context.tree, repository, verdict, presence);
         if let Some(next) = self.move_objects(&view, verdict, presence, context) {
             return next;
         }
         if context.is_preview {
+            if refetch_lost_objects(context.tree, &view, verdict) {
+                return Next::Yield;
+            }
             return Next::Start(Work::Predict(verdict, Box::new(view)));
         }
         self.await_rest(&view, context).unwrap_or_else(|| self.prepare_job(view, verdict, context))
@@ -179,13 +192,16 @@ impl Progress {
         let lost_here = known().filter(|member| member.here.is_none()).count();
         let lost_there = known().filter(|member| member.there.is_none()).count();
         self.lost_here.note(lost_here + view.objects.pruned_here.len(), now);
-        let (former_version, version) = (self.state_there.value.0, view.find_last_version());
-        let lost_there = lost_there + view.objects.pruned_there.len();
-        let is_growing = version != former_version || lost_there > self.state_there.value.1;
-        if self.state_there.note((version, lost_there), now) && is_growing {
+        let former = self.state_there.value;
+        let state = StoredState {
+            last_version: view.find_last_version(),
+            lost_names: lost_there + view.objects.pruned_there.len(),
+        };
+        let is_written = state.last_version != former.last_version;
+        self.state_there.note(state, now);
+        if is_written || state.lost_names > former.lost_names {
             let head = view.find_head().and_then(|head| head.there);
-            self.is_transacted =
-                version != former_version && head.is_some_and(|head| head.version == version);
+            self.is_transacted = is_written && head.is_some_and(|head| head.version == state.last_version);
         }
     }
 
@@ -229,7 +245,8 @@ impl Progress {
             return Some(Next::Yield);
         }
         let cause = RepositoryWait::Member(missing?.clone());
-        let has_failed = context.work_queue.troubles.has(missing?);
+        // The objects wait for the record of their repository.
+        let has_failed = [missing?, &view.repository].into_iter().any(|name| context.work_queue.troubles.has(name));
         Some(if has_failed { Next::Stuck(cause) } else { Next::Wait(cause, LOCK_PAUSE) })
     }
 
@@ -253,7 +270,7 @@ impl Progress {
             context.touched.extend(racy().map(|(name, _)| name.clone()));
             return Some(Next::Yield);
         }
-        let has_news_there = self.state_there.value.1 > 0
+        let has_news_there = self.state_there.value.lost_names > 0
             || view.files.iter().any(|member| member.hash_there() != member.hash_in_base());
         if let Some(pause) =
             self.state_there.find_pause(now).filter(|_| has_news_there && !self.is_transacted)
@@ -284,6 +301,10 @@ impl Progress {
             return Next::Surprised;
         }
         Rc::make_mut(&mut self.known).extend(std::mem::take(&mut survey.settled));
+        // Only now is it certain that no new pack is still to be reported.
+        if refetch_lost_objects(context.tree, &view, verdict) {
+            return Next::Yield;
+        }
         let differing = view.files.iter().filter(|member| member.differs());
         let journal: Vec<_> = match verdict {
             Verdict::Receive | Verdict::Remove(Side::Here) => differing
@@ -298,6 +319,15 @@ impl Progress {
         let (known, notes) = (self.known.clone(), self.notes.clone());
         Next::Start(Work::Act(Box::new(Plan { verdict, view, survey, known, surplus, notes })))
     }
+}
+
+/// `None` if a repository may be removed from this side. A dry run moves nothing, so it does not wait for a move.
+pub(super) fn check_removal(repository: &Name, side: Side, context: &Context<'_>) -> Option<Next> {
+    if !context.work_queue.deletions(side).is_permitted(&git::name_head(repository.as_str())) {
+        return Some(Next::Consent(side));
+    }
+    let hold = hold_removal(context.tree, repository, side).filter(|_| !context.is_preview)?;
+    Some(Next::Hold(side, hold))
 }
 
 /// A single run hears of no change, so it lists the store again.

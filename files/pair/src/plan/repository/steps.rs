@@ -3,6 +3,7 @@
 //! # Invariants
 //! - A file of the state is only read, and noted if both sides have the same.
 //! - Objects are only added, and never become conflict copies.
+//! - No object is stored before the record of its repository, whose mode may keep others out.
 //! - A deletion is returned only for a repository that is gone from one side. It asks for consent, and no batch takes it.
 
 use super::Gate;
@@ -45,13 +46,18 @@ pub(in crate::plan) fn adapt_step(tree: &Tree, name: &Name, row: &Row, step: Ste
     let Some((repository, role)) = git::locate(name) else { return step };
     let gate = tree.gates.get(repository).copied();
     let presence = Presence::read(tree, repository);
+    let is_unrecorded = gate == Some(Gate::Uploading) && tree.row(repository).record().is_none();
     match (step, role) {
         _ if gate == Some(Gate::Closed) => Step::Rest,
         (step @ Step::Stat { .. }, _) => step,
         (step, Role::Lock | Role::Private) => adapt_private(row, step),
         (step @ Step::Skip(_), _) => step,
+        _ if is_unrecorded && name.as_str() == repository && row.here == Here::Folder => Step::PutFolder,
         (step, _) if name.is_folder() => adapt_folder(tree, name, role, presence, step),
-        (_, Role::Object) => decide_object(row, presence, gate),
+        (_, Role::Object) => match decide_object(row, presence, gate) {
+            Step::Put { .. } if is_unrecorded => Step::Wait,
+            step => step,
+        },
         (_, Role::State | Role::Incidental) => decide_state(row, presence),
     }
 }
@@ -98,10 +104,9 @@ pub(super) fn is_same(file: LocalFile, content: Content, record: Record) -> bool
 }
 
 fn decide_object(row: &Row, presence: Presence, gate: Option<Gate>) -> Step {
-    let is_new = presence.here && !presence.in_base && !presence.there;
     match (&row.here, row.record()) {
         (Here::File(local), Some(record)) => compare_objects(row, *local, record),
-        (Here::File(local), None) if row.base.is_none() && (is_new || gate == Some(Gate::Uploading)) => {
+        (Here::File(local), None) if row.base.is_none() && gate == Some(Gate::Uploading) => {
             put(*local, None)
         }
         (Here::Absent, Some(record)) if presence.there && !row.is_same_there() => {

@@ -49,6 +49,8 @@ pub(crate) struct View {
     /// The beginnings of the names that are no part of the state.
     pub(crate) skipped: Vec<Name>,
     pub(crate) objects: Objects,
+    /// The latest version among the packs on the disk. One that is not stored yet is later than all.
+    last_pack_version: u64,
     pub(super) lock_there: Option<Name>,
     /// A name of which a side is not known.
     pub(super) unknown: Option<Name>,
@@ -86,6 +88,7 @@ impl View {
             folders: Vec::new(),
             skipped: Vec::new(),
             objects: Objects::default(),
+            last_pack_version: 0,
             lock_there: None,
             unknown: None,
             is_unfinished: false,
@@ -99,12 +102,16 @@ impl View {
                 view.skipped.push(name.clone());
             }
             match role {
+                Role::Object if name.leaf().ends_with(".pack") && matches!(row.here, Here::File(_)) => {
+                    let version = row.record().map_or(u64::MAX, |record| record.version);
+                    view.last_pack_version = view.last_pack_version.max(version);
+                }
                 Role::Object => {}
                 Role::Lock if row.record().is_some() => view.lock_there = Some(name),
                 Role::Lock => {}
                 Role::Private => view.skipped.extend(is_stored().then(|| name.clone())),
                 // Hooks are often links, and a repository is whole without them.
-                _ if git::is_hook(&name) && is_unknown_here(tree, &name) => view.skipped.push(name),
+                _ if git::is_hook(&name) && (is_unknown_here(tree, &name) || matches!(row.there, There::Unknown(_))) => view.skipped.push(name),
                 _ if !view.check_known(&name, &row) => {}
                 _ if name.is_folder() => {
                     let (is_here, is_there) = (row.here == Here::Folder, is_stored());
@@ -156,6 +163,11 @@ impl View {
     pub(crate) fn is_file_there(&self, path: &str) -> bool {
         let found = self.files.binary_search_by(|member| member.name.as_str().cmp(path));
         found.is_ok_and(|at| self.files[at].there.is_some())
+    }
+
+    /// Whether the disk has got a pack since the state was stored.
+    pub(super) fn has_new_pack(&self) -> bool {
+        self.last_pack_version > self.find_last_version()
     }
 
     /// The version of the last write to the state in the store.

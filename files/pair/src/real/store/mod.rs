@@ -28,6 +28,8 @@ use self::records::Records;
 use self::refusals::Refusals;
 use self::transaction::Request;
 use self::upload::StampedFile;
+use crate::link::SkippedLink;
+use crate::sets::git;
 use crate::{Condition, Download, Identity, Name, Part, Record, Store, StoreError, Transacted, Upload};
 
 /// How many files are opened for their uploads at a time. Each takes a thread, in whose cache the allocator keeps hundreds of KiB.
@@ -138,7 +140,13 @@ impl Store for ClusterStore {
             return Ok(None);
         }
         match Box::pin(self.link.client.stat_object(&full)).await {
-            Ok(object) => self.link.records.of_object(object).map(Some),
+            Ok(object) => {
+                let record = self.link.records.of_object(object)?;
+                if git::is_hook(name) && self.is_link(name, record) {
+                    return Err(StoreError::Unsupported(SkippedLink::InRepository.to_string()));
+                }
+                Ok(Some(record))
+            }
             Err(StatError::NotFound(_)) => Ok(None),
             Err(error) => Err(self.link.judge(error.kind(), error).await),
         }
@@ -218,6 +226,10 @@ impl Store for ClusterStore {
             std::io::ErrorKind::NotFound => StoreError::Changed,
             _ => StoreError::Failed(error.to_string()),
         })
+    }
+
+    fn is_link(&self, name: &Name, record: Record) -> bool {
+        self.link.records.is_link(&self.link.complete(name), record)
     }
 
     fn exposes(&self, name: &Name, local: Self::File) -> bool {
