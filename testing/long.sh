@@ -35,7 +35,7 @@ long_bugs() { "$built/gossamer-sim" bugs; }
 long_relays() { "$built/gossamer-sim" relays 0..3; }
 long_journeys() { "$built/gossamer-journeys" seeds "$seed..$((seed + 2000))"; }
 long_laptops() { GOSSAMER_SEEDS=${GOSSAMER_SEEDS:-0..30000} suite gossamer-laptops --test it; }
-long_repositories() { GOSSAMER_LONG=1 GOSSAMER_SEEDS=$seed..$((seed + 3)) suite gossamer --test it -- pair::workshop; }
+long_repositories() { GOSSAMER_LONG=1 GOSSAMER_SEEDS=$seed..$((seed + 3)) suite gossamer --test it -- pair::random_work; }
 long_disks() { GOSSAMER_LONG=1200 suite gossamer-nemesis --test it; }
 long_idle() { GOSSAMER_LONG=1 suite gossamer --test it -- lan::idle::for_five_minutes; }
 

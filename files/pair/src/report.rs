@@ -197,7 +197,7 @@ pub enum RepositoryWait {
     Member(Name),
     /// A side has only a part of it.
     #[error("this git repository has no HEAD {}; restore that file, or delete the rest", describe_side(*.0))]
-    Headless(Side),
+    MissingHead(Side),
 }
 
 fn describe_side(side: Side) -> &'static str {

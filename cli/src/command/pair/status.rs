@@ -103,7 +103,8 @@ fn describe(state: &StateFolder, pairing: &Pairing, status: &Status, is_running:
     );
     let unsynced: Vec<String> =
         remains.unsynced.iter().map(|left| format!("{}: {}", left.name, left.why)).collect();
-    let explain = |copy: &String| match (explain_kept(state.root(), copy), explain_merge(state.root(), copy)) {
+    let explain = |copy: &String| match (explain_kept(state.root(), copy), explain_merge(state.root(), copy))
+    {
         (Some(kept), _) => kept,
         (None, Some(merge)) => format!("{copy} is a git repository. {merge}"),
         (None, None) => copy.clone(),

@@ -5,7 +5,7 @@
 //! - `accidents`: what nobody meant
 //! - `daily`: links, ignoring, the trash, pauses, notifications and `git clean`
 //! - `databases`: SQLite, and what undo leaves out
-//! - `repositories`: git; `workshop`: git and SQLite under faults, for the long runs
+//! - `repositories`: git; `random_work`: git and SQLite under faults, for the long runs
 //! - `everyday`: edits, conflicts and real programs; `faults`: what must delete nothing; `service`: the watch in the background
 
 mod accidents;
@@ -14,6 +14,6 @@ mod databases;
 mod everyday;
 mod faults;
 mod laptop;
+mod random_work;
 mod repositories;
 mod service;
-mod workshop;

@@ -165,7 +165,7 @@ impl Planner {
         let is_explored = is_idle(self) && !self.old_files.is_pending();
         if is_explored {
             self.has_explored = true;
-self.files_at_listing = None;
+            self.files_at_listing = None;
         }
         let order = self.take_due_order();
         let is_explored = is_explored && self.has_explored;
@@ -237,7 +237,7 @@ self.files_at_listing = None;
     pub(crate) fn take_batch(&mut self, lane: Lane, now: Duration) -> Vec<Task> {
         let max_tasks = if lane == Lane::Small { MAX_BATCH_TASKS } else { MAX_LARGE_BATCH_TASKS };
         let mut tasks = Vec::new();
-let mut batch_bytes = 0_u64;
+        let mut batch_bytes = 0_u64;
         while let Some((name, bytes)) = choose_next(&self.tree, &mut self.work_queue, lane)
             && tasks.len() < max_tasks
             && (batch_bytes == 0 || batch_bytes.saturating_add(bytes) <= MAX_BATCH_BYTES)
@@ -427,12 +427,15 @@ let mut batch_bytes = 0_u64;
     }
 
     pub(crate) fn report(&self) -> Report {
-        self.repositories.complete_report(&self.tree, Report {
-            files: self.tree.files,
-            conflicts: self.tree.conflicts.iter().cloned().collect(),
-            unsynced: self.work_queue.troubles.list(),
-            held_here: self.work_queue.deletions(Side::Here).list_held(),
-            held_there: self.work_queue.deletions(Side::There).list_held(),
-        })
+        self.repositories.complete_report(
+            &self.tree,
+            Report {
+                files: self.tree.files,
+                conflicts: self.tree.conflicts.iter().cloned().collect(),
+                unsynced: self.work_queue.troubles.list(),
+                held_here: self.work_queue.deletions(Side::Here).list_held(),
+                held_there: self.work_queue.deletions(Side::There).list_held(),
+            },
+        )
     }
 }

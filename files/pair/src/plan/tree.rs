@@ -12,7 +12,7 @@ use super::contents::{Contents, Fingerprint};
 use super::half_moves::NewNames;
 use super::marks::{Mark, Marks};
 use super::old_files::{self, Rewritten};
-use super::repository::Gate;
+use super::repository::Phase;
 use super::row::{Agreed, Here, Row, There};
 use super::slot::{Slot, unpack_same};
 use crate::{Name, Record, conflict};
@@ -50,7 +50,7 @@ pub(crate) struct Tree {
     /// The names that the running walk has left out.
     pub(crate) skipped: Vec<Name>,
     /// Of the git repositories that have one.
-    pub(super) gates: BTreeMap<Name, Gate>,
+    pub(super) phases: BTreeMap<Name, Phase>,
     /// The feed has passed this log entry.
     followed: u64,
     walk: u32,

@@ -91,7 +91,7 @@ pub enum Transacted {
         version: u64,
     },
     /// Nothing was done, because a condition was not met.
-    Refuted {
+    ConditionFailed {
         /// The name that was not as expected, unless it is no valid one.
         name: Option<Name>,
     },

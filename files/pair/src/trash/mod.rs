@@ -103,6 +103,8 @@ pub async fn list_trash(folder: &impl Folder) -> Result<Vec<TrashedFile>, Folder
         }
     }
     // The `HEAD` of a repository comes first even within one tick of the clock. A restore relies on that.
-    files.sort_by_cached_key(|file| (file.label.day_began_s, file.stamp.changed_ns, file.path.leaf() != "HEAD", file.path.clone()));
+    files.sort_by_cached_key(|file| {
+        (file.label.day_began_s, file.stamp.changed_ns, file.path.leaf() != "HEAD", file.path.clone())
+    });
     Ok(files)
 }

@@ -72,7 +72,10 @@ pub async fn restore_files(
         let head = git::name_head(repository);
         if !latest.contains_key(&head) && !is_in_repository(folder, &head).await {
             let why = "the trash has only a part of this git repository; try `gossamer undo`".to_owned();
-            restored.push(Restored { original: Name::of_valid(repository), outcome: Err(FolderError::Failed(why)) });
+            restored.push(Restored {
+                original: Name::of_valid(repository),
+                outcome: Err(FolderError::Failed(why)),
+            });
         }
     }
     let mut missing = Vec::new();
@@ -102,7 +105,7 @@ fn is_outdated_in_repository(file: &TrashedFile, latest: &BTreeMap<&Name, &Trash
     let Some(head) = latest.get(&git::name_head(repository)) else { return true };
     match role {
         Role::Object => false,
-        Role::State | Role::Incidental => file.trashed_ms() + TOGETHER_MS < head.trashed_ms(),
+        Role::State | Role::Auxiliary => file.trashed_ms() + TOGETHER_MS < head.trashed_ms(),
         Role::Lock | Role::Private => true,
     }
 }
@@ -217,7 +220,8 @@ mod tests {
         }
         fs::remove_dir_all(dir.path().join("a")).unwrap();
         let restored = restore_files(&open(dir.path()), &Name::of_valid("a"), None).await.unwrap();
-        let outcomes = Vec::from_iter(restored.iter().map(|file| (file.original.as_str(), file.outcome.is_ok())));
+        let outcomes =
+            Vec::from_iter(restored.iter().map(|file| (file.original.as_str(), file.outcome.is_ok())));
         assert_eq!(outcomes, [("a/.git/", false), ("a/plan", true)]);
         assert!(!dir.path().join("a/.git").exists());
     }

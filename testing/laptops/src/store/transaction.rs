@@ -29,7 +29,7 @@ impl Transaction {
         };
         let unmet = self.conditions.iter().find(is_unmet).map(|(name, _)| name.as_str());
         if let Some(name) = unmet.or_else(|| cluster.files.keys().find(is_unexpected).map(String::as_str)) {
-            return Transacted::Refuted { name: Name::parse(name).ok() };
+            return Transacted::ConditionFailed { name: Name::parse(name).ok() };
         }
         self.writes.iter().for_each(|(name, file)| cluster.set(name.as_str(), *file));
         Transacted::Applied { version: cluster.index }

@@ -159,10 +159,7 @@ impl GitUser {
     }
 
     fn collect_garbage(&mut self, world: &mut World, repository: &Repository, tip: u32) {
-        let packed = [
-            write_pack(world, tip),
-            write("packed-refs", GitFile::Reference(tip)),
-        ];
+        let packed = [write_pack(world, tip), write("packed-refs", GitFile::Reference(tip))];
         let old =
             repository.0.keys().filter(|path| path.starts_with("objects/") || *path == "refs/heads/main");
         self.run_locked("gc.pid", packed.into_iter().chain(old.map(|path| (path.clone(), None))));

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use super::Abort;
-use super::survey::Surveyor;
+use super::scan::Scanner;
 use crate::batch::{CHANGED, Guard, Log, Sides};
 use crate::plan::Fact;
 use crate::plan::repository::{Ending, Plan, View};
@@ -42,7 +42,7 @@ impl<S: Sides> Copier<'_, S> {
         self.discard(&draft).await?;
         let named = async {
             self.build(&draft).await?;
-            Surveyor { guard: self.guard }.confirm(self.plan, &BTreeSet::new()).await?;
+            Scanner { guard: self.guard }.confirm(self.plan, &BTreeSet::new()).await?;
             self.give_name(&draft).await
         };
         let copy = match named.await {
@@ -66,7 +66,7 @@ impl<S: Sides> Copier<'_, S> {
         let (folder, repository) = (self.guard.folder(), &self.plan.view.repository);
         folder.duplicate(repository, draft, Duplicate::Copy).await?;
         let mut made = vec![draft.clone()];
-        for (name, found) in (Surveyor { guard: self.guard }).list_all(repository).await? {
+        for (name, found) in (Scanner { guard: self.guard }).list_all(repository).await? {
             let how = match (found, git::locate(&name)) {
                 (Found::Unknown(_), _) | (_, Some((_, Role::Lock | Role::Private))) => continue,
                 (_, Some((_, Role::Object))) => Duplicate::Link,
@@ -99,7 +99,7 @@ impl<S: Sides> Copier<'_, S> {
         if self.guard.folder().look(draft).await? == Found::Absent {
             return Ok(());
         }
-        let all = Surveyor { guard: self.guard }.list_all(draft).await?;
+        let all = Scanner { guard: self.guard }.list_all(draft).await?;
         for name in all.iter().map(|(name, _)| name).rev().chain([draft]) {
             self.guard.folder().remove(name).await?;
         }

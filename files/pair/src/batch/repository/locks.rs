@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use crate::batch::trash::name_download;
 use crate::batch::{Guard, Log, Sides};
 use crate::plan::Fact;
-use crate::plan::repository::Survey;
+use crate::plan::repository::Scan;
 use crate::sets::git;
 use crate::{Folder, FolderError, Found, Hash, Name};
 
@@ -30,8 +30,8 @@ pub(super) struct Locks<'a, S> {
 
 impl<'a, S: Sides> Locks<'a, S> {
     /// Takes over the locks that an unfinished job has left.
-    pub(super) fn new(guard: &'a Guard<'a, S>, log: &'a Log, survey: &Survey) -> Self {
-        Locks { guard, log, held: survey.own_locks.clone(), is_mixed: !survey.own_locks.is_empty() }
+    pub(super) fn new(guard: &'a Guard<'a, S>, log: &'a Log, scan: &Scan) -> Self {
+        Locks { guard, log, held: scan.own_locks.clone(), is_mixed: !scan.own_locks.is_empty() }
     }
 
     /// Locks these files durably. After a failure, some may be held.

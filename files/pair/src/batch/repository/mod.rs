@@ -1,21 +1,21 @@
-//! Carries out the jobs of git repositories (ADR 140). Each one checks the disk by a survey, and the store by a transaction.
+//! Carries out the jobs of git repositories (ADR 140). Each one checks the disk by a scan, and the store by a transaction.
 //!
-//! - `survey`: lists a repository on the disk; `download`: fetches files of the state, and reads digests
+//! - `scan`: lists a repository on the disk; `download`: fetches files of the state, and reads digests
 //! - `send`: changes the store; `receive`: changes the disk, under the `locks` of git; `copy`: makes a conflict copy
 
 mod copy;
 mod download;
 mod locks;
 mod receive;
+mod scan;
 mod send;
-mod survey;
 
 use self::copy::Copier;
 use self::download::Downloads;
 use self::locks::Locks;
 use self::receive::Receiver;
+use self::scan::Scanner;
 use self::send::Sender;
-use self::survey::Surveyor;
 use super::eviction::Eviction;
 use super::log::{Failure, Log};
 use super::trash::Trash;
@@ -27,7 +27,7 @@ use crate::{Condition, FolderError, Name, Part, Side, Store, StoreError, Transac
 /// Why a job has ended early.
 enum Abort {
     /// The store is not as the plan expects.
-    Refuted,
+    OutdatedThere,
     Failure(Failure),
 }
 
@@ -52,7 +52,7 @@ impl From<super::Halt> for Abort {
 impl From<StoreError> for Abort {
     fn from(error: StoreError) -> Abort {
         match error {
-            StoreError::Changed | StoreError::Uncertain(_) => Abort::Refuted,
+            StoreError::Changed | StoreError::Uncertain(_) => Abort::OutdatedThere,
             error => Abort::Failure(error.into()),
         }
     }
@@ -62,7 +62,7 @@ pub(crate) async fn run_job<S: Sides>(guard: Guard<'_, S>, Job { repository, wor
     let (guard, log) = (&guard, Log::default());
     let ended = match work {
         Work::Digest(files) => Box::pin(Downloads::new(guard).read_digests(&files)).await,
-        Work::Survey(known) => Box::pin(Surveyor { guard }.begin(&repository, &known)).await,
+        Work::Scan(known) => Box::pin(Scanner { guard }.begin(&repository, &known)).await,
         Work::Probe => Box::pin(probe_transactions(guard, &repository)).await,
         Work::Act(plan) => Box::pin(carry_out(guard, &log, &plan)).await,
         Work::Predict(verdict, view) => {
@@ -72,7 +72,7 @@ pub(crate) async fn run_job<S: Sides>(guard: Guard<'_, S>, Job { repository, wor
     };
     match ended {
         Ok(ending) => log.note([Fact::Repository(repository, ending)]),
-        Err(Abort::Refuted) => log.note([Fact::Repository(repository, Ending::Refuted)]),
+        Err(Abort::OutdatedThere) => log.note([Fact::Repository(repository, Ending::OutdatedThere)]),
         Err(Abort::Failure(Failure::StepError(error))) => {
             log.note([Fact::Repository(repository, Ending::Failed(error))])
         }
@@ -87,14 +87,14 @@ async fn probe_transactions<S: Sides>(guard: &Guard<'_, S>, repository: &Name) -
     let part = Part::Require { name: repository.clone(), condition: Condition::IfAbsent };
     match guard.store().transact(vec![part]).await? {
         Transacted::Unavailable => Err(Failure::from(Trouble::NoTransactions).into()),
-        Transacted::Applied { .. } | Transacted::Refuted { .. } => Ok(Ending::Probed),
+        Transacted::Applied { .. } | Transacted::ConditionFailed { .. } => Ok(Ending::Probed),
     }
 }
 
 async fn carry_out<S: Sides>(guard: &Guard<'_, S>, log: &Log, plan: &Plan) -> Result<Ending, Abort> {
     if matches!(plan.verdict, Verdict::Send | Verdict::Conflict | Verdict::Remove(Side::There)) {
         // The user has gone on from whatever an unfinished job has left.
-        let mut locks = Locks::new(guard, log, &plan.survey);
+        let mut locks = Locks::new(guard, log, &plan.scan);
         locks.is_mixed = false;
         locks.release().await?;
     }

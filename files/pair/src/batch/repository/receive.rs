@@ -1,7 +1,7 @@
 //! Changes a repository on the disk.
 //!
 //! # Invariants
-//! - Nothing is changed before the store has confirmed the state, and the disk has been surveyed under git's locks.
+//! - Nothing is changed before the store has confirmed the state, and the disk has been scanned under git's locks.
 //! - A journal of all that may be placed is saved first. So after a kill, a mixed state is no change, and is received again.
 //! - Each file is replaced in one step. A file that refers to others comes after them, and objects go when the state is flushed. So
 //!   every reference is valid at every moment.
@@ -11,8 +11,8 @@ use std::collections::BTreeSet;
 
 use super::download::{Downloads, Fetched};
 use super::locks::Locks;
+use super::scan::Scanner;
 use super::send::Sender;
-use super::survey::Surveyor;
 use super::{Abort, describe_change};
 use crate::base::Notes;
 use crate::batch::trash::Trash;
@@ -45,7 +45,7 @@ pub(super) struct Receiver<'a, S> {
 impl<S: Sides> Receiver<'_, S> {
     pub(super) async fn receive(&self) -> Result<Ending, Abort> {
         let (mut downloads, mut locks) =
-            (Downloads::new(self.guard), Locks::new(self.guard, self.log, &self.plan.survey));
+            (Downloads::new(self.guard), Locks::new(self.guard, self.log, &self.plan.scan));
         let received = async {
             let mut fetched = downloads.fetch(self.list_differing()).await?;
             fetched.sort_by_key(|file| self.rank(&file.member.name));
@@ -73,7 +73,7 @@ impl<S: Sides> Receiver<'_, S> {
 
     /// `HEAD` goes first, so that git finds no repository with parts missing.
     pub(super) async fn remove(&self) -> Result<Ending, Abort> {
-        let (view, mut locks) = (&self.plan.view, Locks::new(self.guard, self.log, &self.plan.survey));
+        let (view, mut locks) = (&self.plan.view, Locks::new(self.guard, self.log, &self.plan.scan));
         let emptied = async {
             self.save_journal(&[])?;
             self.lock(&mut locks).await?;
@@ -83,7 +83,7 @@ impl<S: Sides> Receiver<'_, S> {
                 self.guard.folder().flush(std::slice::from_ref(&head.name)).await?;
             }
             locks.is_mixed = true;
-            let all = Surveyor { guard: self.guard }.list_all(&view.repository).await?;
+            let all = Scanner { guard: self.guard }.list_all(&view.repository).await?;
             for (name, found) in &all {
                 let is_excluded = self.guard.folder().admit(name) == Err(Skip::Excluded);
                 if matches!(found, Found::File(_)) && !locks.held.contains(name) && !is_excluded {
@@ -144,7 +144,7 @@ impl<S: Sides> Receiver<'_, S> {
             self.make_folder(&view.repository).await?;
         }
         locks.take(main.iter().cloned().chain(others)).await?;
-        Surveyor { guard: self.guard }.confirm(self.plan, &locks.held).await
+        Scanner { guard: self.guard }.confirm(self.plan, &locks.held).await
     }
 
     async fn place_state(&self, fetched: &[Fetched<'_>]) -> Result<(), Abort> {

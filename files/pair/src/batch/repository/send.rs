@@ -7,7 +7,7 @@
 
 use std::collections::BTreeSet;
 
-use super::survey::Surveyor;
+use super::scan::Scanner;
 use super::{Abort, describe_change};
 use crate::batch::{Failure, Guard, Log, Sides};
 use crate::known_bug::{self, KnownBug};
@@ -45,7 +45,7 @@ enum Change {
 struct Changes<'a> {
     files: Vec<Change>,
     folders: Vec<Change>,
-    surplus: &'a [(Name, u64)],
+    deletions: &'a [(Name, u64)],
 }
 
 impl<S: Sides> Sender<'_, S> {
@@ -54,12 +54,12 @@ impl<S: Sides> Sender<'_, S> {
         let mut expected = self.expect();
         let sent = expected.files.iter().filter(|member| member.differs());
         self.guard.folder().flush(&sent.map(|member| member.name.clone()).collect::<Vec<_>>()).await?;
-        Surveyor { guard: self.guard }.confirm(self.plan, &BTreeSet::new()).await?;
-        let mut left = &self.plan.surplus[..];
+        Scanner { guard: self.guard }.confirm(self.plan, &BTreeSet::new()).await?;
+        let mut left = &self.plan.deletions[..];
         loop {
-            let surplus;
-            (surplus, left) = left.split_at(left.len().min(S::Store::MAX_DELETIONS));
-            let changes = self.choose_changes(&expected, surplus, left.is_empty());
+            let deletions;
+            (deletions, left) = left.split_at(left.len().min(S::Store::MAX_DELETIONS));
+            let changes = self.choose_changes(&expected, deletions, left.is_empty());
             self.guard.check_store().await?;
             let version = self.commit(&mut expected, &changes).await?;
             self.note_changes(&mut expected, &changes, version);
@@ -76,7 +76,7 @@ impl<S: Sides> Sender<'_, S> {
         let changes = Changes {
             files: keep(expected.files.len()),
             folders: keep(expected.folders.len()),
-            surplus: &[],
+            deletions: &[],
         };
         match self.commit(&mut expected, &changes).await {
             // Without transactions, only mounts and older laptops write the state. They have been quiet.
@@ -97,13 +97,13 @@ impl<S: Sides> Sender<'_, S> {
     fn choose_changes<'s>(
         &self,
         expected: &Expected,
-        surplus: &'s [(Name, u64)],
+        deletions: &'s [(Name, u64)],
         is_last: bool,
     ) -> Changes<'s> {
         let head = self.plan.view.find_head().filter(|head| head.here.is_some()).map(|head| &head.name);
-        let is_anchored = !known_bug::is_back(KnownBug::PruningUnannounced);
+        let writes_head = !known_bug::is_back(KnownBug::PruningUnannounced);
         let choose_file = |member: &Member| match (member.here, member.there) {
-            (Some(_), _) if member.differs() || Some(&member.name) == head && is_anchored => Change::Put,
+            (Some(_), _) if member.differs() || Some(&member.name) == head && writes_head => Change::Put,
             (None, Some(_)) => Change::Delete,
             _ => Change::Keep,
         };
@@ -114,7 +114,7 @@ impl<S: Sides> Sender<'_, S> {
             _ => Change::Keep,
         };
         let files = expected.files.iter().map(choose_file).collect();
-        Changes { files, folders: expected.folders.iter().map(choose_folder).collect(), surplus }
+        Changes { files, folders: expected.folders.iter().map(choose_folder).collect(), deletions }
     }
 
     /// Returns the version.
@@ -125,11 +125,11 @@ impl<S: Sides> Sender<'_, S> {
         for _ in 0..MAX_EXCLUDED {
             match self.guard.store().transact(self.list_parts(expected, changes)).await? {
                 Transacted::Applied { version } => return Ok(version),
-                Transacted::Refuted { name: Some(name) } if is_excluded(&name) => {
+                Transacted::ConditionFailed { name: Some(name) } if is_excluded(&name) => {
                     let outermost = name.ancestors().map(Name::of_valid).find(is_excluded);
                     expected.skipped.insert(outermost.unwrap_or(name));
                 }
-                Transacted::Refuted { .. } => return Err(Abort::Refuted),
+                Transacted::ConditionFailed { .. } => return Err(Abort::OutdatedThere),
                 Transacted::Unavailable => return Err(Failure::from(Trouble::NoTransactions).into()),
             }
         }
@@ -169,7 +169,7 @@ impl<S: Sides> Sender<'_, S> {
         }
         parts.extend(
             changes
-                .surplus
+                .deletions
                 .iter()
                 .map(|(name, version)| Part::Delete { name: name.clone(), version: *version }),
         );
@@ -211,7 +211,7 @@ impl<S: Sides> Sender<'_, S> {
                 Change::Keep => {}
             }
         }
-        for (name, version) in changes.surplus {
+        for (name, version) in changes.deletions {
             self.log
                 .note([Fact::Deleted(name.clone(), *version), Fact::did(Side::There, name, Verb::Delete)]);
         }

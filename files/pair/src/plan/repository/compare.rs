@@ -28,7 +28,7 @@ pub(crate) enum Verdict {
 }
 
 /// A side has files of a repository, but no `HEAD`.
-pub(super) struct Headless(pub(super) Side);
+pub(super) struct MissingHead(pub(super) Side);
 
 pub(super) struct Comparison<'a> {
     pub(super) view: &'a View,
@@ -36,7 +36,7 @@ pub(super) struct Comparison<'a> {
 }
 
 impl Comparison<'_> {
-    pub(super) fn decide(&self, tree: &Tree, presence: Presence) -> Result<Option<Verdict>, Headless> {
+    pub(super) fn decide(&self, tree: &Tree, presence: Presence) -> Result<Option<Verdict>, MissingHead> {
         let View { files, objects, folders, .. } = self.view;
         let is_interrupted = !self.notes.journal.is_empty();
         let has_files_here = files.iter().any(|member| member.here.is_some());
@@ -63,13 +63,13 @@ impl Comparison<'_> {
             (true, true) => return Ok(None),
 
             (true, false) if has_files_there && (presence.in_base || is_changed_there) => {
-                return Err(Headless(Side::There));
+                return Err(MissingHead(Side::There));
             }
             (true, false) if presence.in_base && !is_changed_here => Verdict::Remove(Side::Here),
             (true, false) => Verdict::Send,
 
             (false, true) if has_files_here && presence.in_base && !is_interrupted => {
-                return Err(Headless(Side::Here));
+                return Err(MissingHead(Side::Here));
             }
             (false, true) if presence.in_base && !is_changed_there && !is_interrupted => {
                 Verdict::Remove(Side::There)
@@ -80,9 +80,9 @@ impl Comparison<'_> {
                 Verdict::Remove(Side::Here)
             }
             (false, false) if has_files_here || !objects.new_here.is_empty() => {
-                return Err(Headless(Side::Here));
+                return Err(MissingHead(Side::Here));
             }
-            (false, false) if has_files_there => return Err(Headless(Side::There)),
+            (false, false) if has_files_there => return Err(MissingHead(Side::There)),
             // The record of the folder stays until a removal is finished.
             (false, false) if !objects.pruned_here.is_empty() && folders[0].version.is_some() => {
                 Verdict::Remove(Side::There)

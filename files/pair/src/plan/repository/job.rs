@@ -23,7 +23,7 @@ pub(crate) enum Work {
     /// Ask whether the cluster has transactions. Without them, the objects would be stored in vain.
     Probe,
     /// List the repository on the disk.
-    Survey(Rc<KnownFolders>),
+    Scan(Rc<KnownFolders>),
     Act(Box<Plan>),
     /// Report what acting would do, for a dry run.
     Predict(Verdict, Box<View>),
@@ -34,10 +34,10 @@ pub(crate) struct Plan {
     pub(crate) verdict: Verdict,
     pub(crate) view: View,
     /// It has agreed with the rows of `view`.
-    pub(crate) survey: Survey,
+    pub(crate) scan: Scan,
     pub(crate) known: Rc<KnownFolders>,
     /// The records that are deleted after the state, with their versions.
-    pub(crate) surplus: Vec<(Name, u64)>,
+    pub(crate) deletions: Vec<(Name, u64)>,
     /// With the journal for this change.
     pub(crate) notes: Notes,
 }
@@ -49,7 +49,7 @@ pub(crate) enum Ending {
     Digested(Vec<(Hash, Hash)>),
     /// The cluster has transactions.
     Probed,
-    Surveyed(Survey),
+    Scanned(Scan),
     /// With the version of the last transaction.
     Sent(u64),
     /// With the digests of what has arrived.
@@ -58,7 +58,7 @@ pub(crate) enum Ending {
     Copied(Vec<(Name, Option<Hash>)>),
     Predicted,
     /// The store is not as the rows say.
-    Refuted,
+    OutdatedThere,
     Failed(StepError),
 }
 
@@ -67,7 +67,7 @@ pub(crate) type KnownFolders = BTreeMap<Name, (Stamp, Vec<Name>)>;
 
 /// A repository on the disk. Git may have written objects that the system has not reported yet, so the rows alone would not do.
 #[derive(Debug, Default)]
-pub(crate) struct Survey {
+pub(crate) struct Scan {
     /// The folders of the state, and those of objects that are not known. Locks and private names are left out.
     pub(crate) folders: BTreeMap<Name, BTreeMap<Name, Found>>,
     /// The folders of objects among these that have been left alone for a while.
@@ -77,10 +77,10 @@ pub(crate) struct Survey {
     pub(crate) own_locks: BTreeSet<Name>,
 }
 
-impl Survey {
+impl Scan {
     /// The names whose rows say something else.
-    pub(super) fn list_surprises(&self, tree: &Tree) -> Vec<Name> {
-        let mut surprises = Vec::new();
+    pub(super) fn list_outdated(&self, tree: &Tree) -> Vec<Name> {
+        let mut outdated = Vec::new();
         for (folder, entries) in &self.folders {
             let rows = tree.list_children(folder).filter(|name| !entries.contains_key(name));
             for name in rows.chain(entries.keys().cloned()) {
@@ -93,14 +93,14 @@ impl Survey {
                     (Here::Absent, None, _) | (Here::Folder, Some(Found::Folder), _) => true,
                     (here, found, _) => matches!(here, Here::Unknown(_)) && found.is_some(),
                 };
-                surprises.extend((!is_expected).then_some(name));
+                outdated.extend((!is_expected).then_some(name));
             }
         }
-        surprises
+        outdated
     }
 
-    /// Whether a later survey has found nothing new, apart from locks.
-    pub(crate) fn is_confirmed_by(&self, later: &Survey) -> bool {
+    /// Whether a later scan has found nothing new, apart from locks.
+    pub(crate) fn is_confirmed_by(&self, later: &Scan) -> bool {
         later.folders.iter().all(|(folder, entries)| {
             self.folders.get(folder).is_some_and(|earlier| {
                 earlier.keys().eq(entries.keys())

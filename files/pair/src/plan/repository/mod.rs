@@ -20,7 +20,7 @@ use std::mem;
 use std::time::Duration;
 
 pub(crate) use self::compare::Verdict;
-pub(crate) use self::job::{Ending, Job, KnownFolders, Plan, Survey, Work};
+pub(crate) use self::job::{Ending, Job, KnownFolders, Plan, Scan, Work};
 use self::progress::{Next, Progress, SHORT_PAUSE, check_removal};
 use self::steps::Presence;
 pub(super) use self::steps::{adapt_step, is_deleted_by_job};
@@ -47,11 +47,11 @@ const MAX_JOBS: usize = 8;
 
 /// What the names of a repository may do, apart from the usual.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Gate {
+pub(super) enum Phase {
     /// The state is going to be sent, so new objects are. Otherwise they stay, such as those of `git fetch`.
     Uploading,
     /// Nothing: a job is changing a side.
-    Closed,
+    Exclusive,
 }
 
 /// The rest of the planner, during one turn.
@@ -94,7 +94,7 @@ struct Repository {
     is_finished: bool,
     due: Option<Duration>,
     /// The store is listed again when the pause is over.
-    is_refuted: bool,
+    needs_listing: bool,
     /// It is due to be removed from this side, and may not be yet.
     awaited_removal: Option<Side>,
     waiting_since: Option<Duration>,
@@ -116,7 +116,7 @@ impl Repositories {
         for (name, notes) in saved {
             let repository = self.all.entry(name).or_default();
             repository.progress.notes = notes;
-repository.is_dirty = true;
+            repository.is_dirty = true;
         }
     }
 
@@ -138,8 +138,8 @@ repository.is_dirty = true;
                 self.all.entry(Name::of_valid(folder)).or_default();
             }
             let Some(repository) = self.all.get_mut(folder) else { continue };
-            // A name that changes behind a closed gate may miss a step.
-            if is_settled(&tree.row(name.as_str())) && tree.gates.get(folder) != Some(&Gate::Closed) {
+            // A name that changes during a job may miss a step.
+            if is_settled(&tree.row(name.as_str())) && tree.phases.get(folder) != Some(&Phase::Exclusive) {
                 repository.progress.unsettled.remove(name);
             } else {
                 repository.progress.unsettled.insert(name.clone());
@@ -159,7 +159,7 @@ repository.is_dirty = true;
     pub(super) fn refresh(&mut self) {
         for repository in self.all.values_mut() {
             repository.is_dirty = true;
-repository.is_rechecked = true;
+            repository.is_rechecked = true;
             repository.waiting_since.take_if(|_| repository.trouble.is_some());
         }
     }
@@ -171,7 +171,7 @@ repository.is_rechecked = true;
     /// Considers the repositories that may have something to do, and returns their jobs.
     pub(super) fn take_turn(&mut self, mut context: Context<'_>) -> Turn {
         let context = &mut context;
-let listed = self.list_unsynced();
+        let listed = self.list_unsynced();
         let mut ended = BTreeSet::new();
         for (name, ending) in mem::take(&mut self.endings) {
             if let Some(repository) = self.all.get_mut(&name) {
@@ -184,10 +184,9 @@ let listed = self.list_unsynced();
         for (name, repository) in &mut self.all {
             // Its names are planned first. The next turn follows at once.
             let is_unplanned = ended.contains(name) && !context.work_queue.unsorted.is_empty();
-            if let Some(work) = repository.consider(name, context, room > 0 && !is_unplanned)
-            {
+            if let Some(work) = repository.consider(name, context, room > 0 && !is_unplanned) {
                 repository.is_running = true;
-room -= 1;
+                room -= 1;
                 jobs.push(Job { repository: name.clone(), work });
             }
         }
@@ -196,7 +195,7 @@ room -= 1;
                 repository.progress.unsettled.is_empty() && repository.presence == Presence::default();
             let is_idle =
                 !repository.is_dirty && !repository.is_running && !repository.progress.has_unsaved_notes;
-            !(is_gone && is_idle && repository.trouble.is_none() && !context.tree.gates.contains_key(name))
+            !(is_gone && is_idle && repository.trouble.is_none() && !context.tree.phases.contains_key(name))
         });
         Turn { jobs, wants_listing: context.wants_listing, has_news: listed != self.list_unsynced() }
     }
@@ -236,20 +235,15 @@ room -= 1;
 }
 
 impl Repository {
-    fn consider(
-        &mut self,
-        name: &Name,
-        context: &mut Context<'_>,
-        has_room: bool,
-    ) -> Option<Work> {
+    fn consider(&mut self, name: &Name, context: &mut Context<'_>, has_room: bool) -> Option<Work> {
         if self.is_running || self.is_finished {
             return None;
         }
         let now = context.now;
         context.is_due = self.due.take_if(|due| *due <= now).is_some();
-        if context.is_due && mem::take(&mut self.is_refuted) {
+        if context.is_due && mem::take(&mut self.needs_listing) {
             context.wants_listing = true;
-self.is_dirty = true;
+            self.is_dirty = true;
             return None;
         }
         self.is_dirty |= context.is_due;
@@ -273,7 +267,7 @@ self.is_dirty = true;
         }
         self.is_dirty = false;
         self.due = None;
-        self.is_refuted = false;
+        self.needs_listing = false;
         self.awaited_removal = None;
         let next = self.progress.advance(name, context);
         self.follow(next, context)
@@ -290,8 +284,8 @@ self.is_dirty = true;
             Next::Rest => self.note_success(),
             Next::Lag(pause) => {
                 self.is_dirty = true;
-self.due = Some(now + pause);
-self.waiting_since = None;
+                self.due = Some(now + pause);
+                self.waiting_since = None;
             }
             Next::Consent(side) => {
                 self.note_success();
@@ -307,10 +301,10 @@ self.waiting_since = None;
             Next::Wait(cause, _) | Next::Stuck(cause) => {
                 self.list(Trouble::Repository(cause), WAIT_PAUSE, context)
             }
-            Next::Surprised => self.repeat(None, context),
-            Next::Refuted => self.refute(context),
+            Next::OutdatedHere => self.repeat(None, context),
+            Next::OutdatedThere => self.list_store_later(context),
         }
-        self.progress.survey = None;
+        self.progress.scan = None;
         None
     }
 
@@ -328,8 +322,8 @@ self.waiting_since = None;
 
     fn end_job(&mut self, name: &Name, ending: Ending, context: &mut Context<'_>) {
         self.is_running = false;
-        if context.tree.gates.get(name) == Some(&Gate::Closed) {
-            self.progress.set_gate(name, context, None);
+        if context.tree.phases.get(name) == Some(&Phase::Exclusive) {
+            self.progress.set_phase(name, context, None);
             self.progress.unsettled.retain(|name| !is_settled(&context.tree.row(name.as_str())));
         }
         let progress = &mut self.progress;
@@ -337,12 +331,12 @@ self.waiting_since = None;
             Ending::Digested(digests) => {
                 progress.notes.digests.extend(digests);
                 progress.has_unsaved_notes = true;
-self.is_dirty = true;
+                self.is_dirty = true;
             }
-            Ending::Surveyed(survey) => {
-progress.survey = Some(survey);
-self.is_dirty = true;
-}
+            Ending::Scanned(scan) => {
+                progress.scan = Some(scan);
+                self.is_dirty = true;
+            }
             Ending::Sent(version) => {
                 progress.written = version;
                 progress.clear_journal();
@@ -363,7 +357,7 @@ self.is_dirty = true;
                 self.note_change();
             }
             Ending::Predicted => self.is_finished = true,
-            Ending::Refuted => self.refute(context),
+            Ending::OutdatedThere => self.list_store_later(context),
             Ending::Failed(StepError::Changed) => self.repeat(None, context),
             Ending::Failed(StepError::Trouble(trouble)) => self.fail(trouble, context),
         }
@@ -371,9 +365,9 @@ self.is_dirty = true;
 
     fn note_success(&mut self) {
         self.waiting_since = None;
-self.attempts = 0;
-self.failures = 0;
-self.trouble = None;
+        self.attempts = 0;
+        self.failures = 0;
+        self.trouble = None;
     }
 
     fn note_change(&mut self) {
@@ -382,9 +376,9 @@ self.trouble = None;
     }
 
     /// A watch usually hears the news from its feed before the pause is over.
-    fn refute(&mut self, context: &Context<'_>) {
+    fn list_store_later(&mut self, context: &Context<'_>) {
         self.repeat(Some(if context.mode == Mode::Watch { FIRST_PAUSE } else { SHORT_PAUSE }), context);
-        self.is_refuted = true;
+        self.needs_listing = true;
     }
 
     /// Tries again after a side has changed.
@@ -407,8 +401,8 @@ self.trouble = None;
 
     fn list(&mut self, trouble: Trouble, pause: Duration, context: &Context<'_>) {
         self.trouble = Some(trouble);
-self.is_rechecked = false;
-self.due = Some(context.now + pause);
+        self.is_rechecked = false;
+        self.due = Some(context.now + pause);
         self.is_finished = context.mode == Mode::Once;
     }
 }

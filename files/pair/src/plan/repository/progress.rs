@@ -1,4 +1,4 @@
-//! Takes one repository from its rows to a job: compare, move the objects, wait for rest, survey, act.
+//! Takes one repository from its rows to a job: compare, move the objects, wait for rest, scan, act.
 //!
 //! # Invariants
 //! - A state is sent or received only when the side that gets it has all objects of the side that has it.
@@ -9,11 +9,11 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::accidents::{hold_removal, mark_if_kept, refetch_lost_objects};
-use super::compare::{Comparison, Headless, Verdict};
-use super::job::{KnownFolders, Plan, Survey, Work};
+use super::compare::{Comparison, MissingHead, Verdict};
+use super::job::{KnownFolders, Plan, Scan, Work};
 use super::steps::Presence;
 use super::view::{View, is_unknown_here};
-use super::{Context, Gate};
+use super::{Context, Phase};
 use crate::base::Notes;
 use crate::plan::ignore_file::lacks_rules;
 use crate::plan::row::Content;
@@ -45,23 +45,23 @@ pub(super) enum Next {
     /// Waiting will not help.
     Stuck(RepositoryWait),
     /// The rows of the disk were out of date.
-    Surprised,
+    OutdatedHere,
     /// The rows of the store are not all of one moment.
-    Refuted,
+    OutdatedThere,
     Start(Work),
 }
 
 /// A value, and since when it has been the same.
 #[derive(Default)]
-struct Steady<T> {
+struct Debounced<T> {
     value: T,
     since: Duration,
 }
 
-impl<T: PartialEq> Steady<T> {
+impl<T: PartialEq> Debounced<T> {
     fn note(&mut self, value: T, now: Duration) {
         if value != self.value {
-            *self = Steady { value, since: now };
+            *self = Debounced { value, since: now };
         }
     }
 
@@ -84,26 +84,22 @@ pub(super) struct Progress {
     pub(super) unsettled: BTreeSet<Name>,
     pub(super) notes: Notes,
     pub(super) has_unsaved_notes: bool,
-    pub(super) survey: Option<Survey>,
+    pub(super) scan: Option<Scan>,
     /// The version of our last transaction. The rows are complete up to it, even if the feed is behind.
     pub(super) written: u64,
     /// The cluster has answered a transaction in this session.
     pub(super) has_transactions: bool,
     known: Rc<KnownFolders>,
     /// How many names the disk has lost. Their stamps cannot tell when that was.
-    lost_here: Steady<usize>,
-    state_there: Steady<StoredState>,
+    lost_here: Debounced<usize>,
+    state_there: Debounced<StoredState>,
     /// Every transaction writes `HEAD`, and needs no quiet time.
     is_transacted: bool,
     lagging_since: Option<Duration>,
 }
 
 impl Progress {
-    pub(super) fn advance(
-        &mut self,
-        repository: &Name,
-        context: &mut Context<'_>,
-    ) -> Next {
+    pub(super) fn advance(&mut self, repository: &Name, context: &mut Context<'_>) -> Next {
         let mut folders = repository.ancestors().chain([repository.as_str()]);
         if folders.any(|folder| is_unknown_here(context.tree, &Name::of_valid(folder))) {
             return Next::Rest;
@@ -127,11 +123,11 @@ impl Progress {
         let verdict = match comparison.decide(context.tree, presence) {
             Ok(Some(verdict)) => verdict,
             Ok(None) => {
-                self.set_gate(repository, context, None);
+                self.set_phase(repository, context, None);
                 self.clear_journal();
                 return Next::Rest;
             }
-            Err(Headless(side)) => return Next::Wait(RepositoryWait::Headless(side), QUIET),
+            Err(MissingHead(side)) => return Next::Wait(RepositoryWait::MissingHead(side), QUIET),
         };
         if let Verdict::Remove(side) = verdict
             && presence.in_base
@@ -158,15 +154,20 @@ impl Progress {
         self.await_rest(&view, context).unwrap_or_else(|| self.prepare_job(view, verdict, context))
     }
 
-    pub(super) fn set_gate(&self, repository: &Name, context: &mut Context<'_>, gate: Option<Gate>) -> bool {
-        let former = match gate {
-            Some(gate) => context.tree.gates.insert(repository.clone(), gate),
-            None => context.tree.gates.remove(repository),
+    pub(super) fn set_phase(
+        &self,
+        repository: &Name,
+        context: &mut Context<'_>,
+        phase: Option<Phase>,
+    ) -> bool {
+        let former = match phase {
+            Some(phase) => context.tree.phases.insert(repository.clone(), phase),
+            None => context.tree.phases.remove(repository),
         };
-        if former != gate && gate != Some(Gate::Closed) {
+        if former != phase && phase != Some(Phase::Exclusive) {
             self.replan(&mut context.work_queue.unsorted);
         }
-        former != gate
+        former != phase
     }
 
     /// Has the names planned anew whose steps depend on the whole repository.
@@ -240,13 +241,14 @@ impl Progress {
             Verdict::Remove(_) => (Vec::new(), None),
         };
         revived.iter().for_each(|name| context.tree.set_base(name, None));
-        let gate = (verdict == Verdict::Send).then_some(Gate::Uploading);
-        if self.set_gate(&view.repository, context, gate) || !revived.is_empty() {
+        let phase = (verdict == Verdict::Send).then_some(Phase::Uploading);
+        if self.set_phase(&view.repository, context, phase) || !revived.is_empty() {
             return Some(Next::Yield);
         }
         let cause = RepositoryWait::Member(missing?.clone());
         // The objects wait for the record of their repository.
-        let has_failed = [missing?, &view.repository].into_iter().any(|name| context.work_queue.troubles.has(name));
+        let has_failed =
+            [missing?, &view.repository].into_iter().any(|name| context.work_queue.troubles.has(name));
         Some(if has_failed { Next::Stuck(cause) } else { Next::Wait(cause, LOCK_PAUSE) })
     }
 
@@ -278,7 +280,7 @@ impl Progress {
             return Some(Next::Wait(RepositoryWait::Busy(Side::There), pause));
         }
         if view.find_last_version() > context.tree.followed().max(self.written) {
-            return Some(Next::Refuted);
+            return Some(Next::OutdatedThere);
         }
         if !context.has_work_within(view.repository.parent()) {
             self.lagging_since = None;
@@ -289,18 +291,18 @@ impl Progress {
     }
 
     fn prepare_job(&mut self, view: View, verdict: Verdict, context: &mut Context<'_>) -> Next {
-        let Some(mut survey) = self.survey.take() else {
-            return Next::Start(Work::Survey(self.known.clone()));
+        let Some(mut scan) = self.scan.take() else {
+            return Next::Start(Work::Scan(self.known.clone()));
         };
-        if let Some(lock) = survey.locks.difference(&survey.own_locks).next() {
+        if let Some(lock) = scan.locks.difference(&scan.own_locks).next() {
             return Next::Wait(RepositoryWait::LockedHere(lock.clone()), LOCK_PAUSE);
         }
-        let surprises = survey.list_surprises(context.tree);
-        if !surprises.is_empty() {
-            context.touched.extend(surprises);
-            return Next::Surprised;
+        let outdated = scan.list_outdated(context.tree);
+        if !outdated.is_empty() {
+            context.touched.extend(outdated);
+            return Next::OutdatedHere;
         }
-        Rc::make_mut(&mut self.known).extend(std::mem::take(&mut survey.settled));
+        Rc::make_mut(&mut self.known).extend(std::mem::take(&mut scan.settled));
         // Only now is it certain that no new pack is still to be reported.
         if refetch_lost_objects(context.tree, &view, verdict) {
             return Next::Yield;
@@ -314,10 +316,10 @@ impl Progress {
             Verdict::Send | Verdict::Conflict | Verdict::Remove(Side::There) => Vec::new(),
         };
         self.notes.journal.extend(journal);
-        self.set_gate(&view.repository, context, Some(Gate::Closed));
-        let surplus = list_surplus(&view, verdict, context);
+        self.set_phase(&view.repository, context, Some(Phase::Exclusive));
+        let deletions = list_deletions(&view, verdict, context);
         let (known, notes) = (self.known.clone(), self.notes.clone());
-        Next::Start(Work::Act(Box::new(Plan { verdict, view, survey, known, surplus, notes })))
+        Next::Start(Work::Act(Box::new(Plan { verdict, view, scan, known, deletions, notes })))
     }
 }
 
@@ -338,7 +340,7 @@ fn wait_for_store(view: &View, context: &mut Context<'_>) -> Next {
     Next::Wait(cause, QUIET)
 }
 
-fn list_surplus(view: &View, verdict: Verdict, context: &Context<'_>) -> Vec<(Name, u64)> {
+fn list_deletions(view: &View, verdict: Verdict, context: &Context<'_>) -> Vec<(Name, u64)> {
     match verdict {
         Verdict::Send => view.objects.pruned_here.clone(),
         Verdict::Remove(Side::There) => {

@@ -6,7 +6,7 @@
 //! - No object is stored before the record of its repository, whose mode may keep others out.
 //! - A deletion is returned only for a repository that is gone from one side. It asks for consent, and no batch takes it.
 
-use super::Gate;
+use super::Phase;
 use crate::plan::row::{Agreed, Content, Here, Local, Row, Synced, There};
 use crate::plan::task::{Displaced, Fate, Step};
 use crate::plan::tree::Tree;
@@ -44,21 +44,21 @@ pub(in crate::plan) fn is_deleted_by_job(name: &Name) -> bool {
 /// Takes the step that a name would have outside a repository.
 pub(in crate::plan) fn adapt_step(tree: &Tree, name: &Name, row: &Row, step: Step) -> Step {
     let Some((repository, role)) = git::locate(name) else { return step };
-    let gate = tree.gates.get(repository).copied();
+    let phase = tree.phases.get(repository).copied();
     let presence = Presence::read(tree, repository);
-    let is_unrecorded = gate == Some(Gate::Uploading) && tree.row(repository).record().is_none();
+    let is_unrecorded = phase == Some(Phase::Uploading) && tree.row(repository).record().is_none();
     match (step, role) {
-        _ if gate == Some(Gate::Closed) => Step::Rest,
+        _ if phase == Some(Phase::Exclusive) => Step::Rest,
         (step @ Step::Stat { .. }, _) => step,
         (step, Role::Lock | Role::Private) => adapt_private(row, step),
         (step @ Step::Skip(_), _) => step,
         _ if is_unrecorded && name.as_str() == repository && row.here == Here::Folder => Step::PutFolder,
         (step, _) if name.is_folder() => adapt_folder(tree, name, role, presence, step),
-        (_, Role::Object) => match decide_object(row, presence, gate) {
+        (_, Role::Object) => match decide_object(row, presence, phase) {
             Step::Put { .. } if is_unrecorded => Step::Wait,
             step => step,
         },
-        (_, Role::State | Role::Incidental) => decide_state(row, presence),
+        (_, Role::State | Role::Auxiliary) => decide_state(row, presence),
     }
 }
 
@@ -103,10 +103,10 @@ pub(super) fn is_same(file: LocalFile, content: Content, record: Record) -> bool
     content.hash == record.hash && file.executable.is_none_or(|bit| bit == record.attributes.executable)
 }
 
-fn decide_object(row: &Row, presence: Presence, gate: Option<Gate>) -> Step {
+fn decide_object(row: &Row, presence: Presence, phase: Option<Phase>) -> Step {
     match (&row.here, row.record()) {
         (Here::File(local), Some(record)) => compare_objects(row, *local, record),
-        (Here::File(local), None) if row.base.is_none() && gate == Some(Gate::Uploading) => {
+        (Here::File(local), None) if row.base.is_none() && phase == Some(Phase::Uploading) => {
             put(*local, None)
         }
         (Here::Absent, Some(record)) if presence.there && !row.is_same_there() => {

@@ -111,7 +111,11 @@ impl View {
                 Role::Lock => {}
                 Role::Private => view.skipped.extend(is_stored().then(|| name.clone())),
                 // Hooks are often links, and a repository is whole without them.
-                _ if git::is_hook(&name) && (is_unknown_here(tree, &name) || matches!(row.there, There::Unknown(_))) => view.skipped.push(name),
+                _ if git::is_hook(&name)
+                    && (is_unknown_here(tree, &name) || matches!(row.there, There::Unknown(_))) =>
+                {
+                    view.skipped.push(name)
+                }
                 _ if !view.check_known(&name, &row) => {}
                 _ if name.is_folder() => {
                     let (is_here, is_there) = (row.here == Here::Folder, is_stored());

@@ -36,7 +36,7 @@ impl<'a> Request<'a> {
             Ok(committed) => Ok(Transacted::Applied { version: committed.version }),
             Err(TransactionError::Condition { name, .. }) => {
                 let name = name.strip_prefix(&link.there).and_then(|name| Name::parse(name).ok());
-                Ok(Transacted::Refuted { name })
+                Ok(Transacted::ConditionFailed { name })
             }
             Err(TransactionError::Unsupported { .. }) => Ok(Transacted::Unavailable),
             Err(TransactionError::Content(PutError::Changed { .. })) => Err(StoreError::Changed),

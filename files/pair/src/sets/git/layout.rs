@@ -12,7 +12,7 @@ pub(crate) enum Role {
     /// It travels with the rest of the state, and its change is a change of the repository.
     State,
     /// It travels with the state, but reading the repository may change it. So do folders.
-    Incidental,
+    Auxiliary,
     /// Its name stands for its content, so it travels by itself, before the state. Also a folder that holds only such files.
     Object,
     /// Git is at work. It never travels.
@@ -89,7 +89,7 @@ fn classify(parts: &[&str], is_folder: bool) -> Role {
         Some(Role::Private) => Role::Private,
         _ if !is_folder && parts.last().is_some_and(|leaf| leaf.ends_with(".lock")) => Role::Lock,
         Some(role) => role,
-        None if is_folder => Role::Incidental,
+        None if is_folder => Role::Auxiliary,
         None => Role::State,
     }
 }
@@ -107,16 +107,16 @@ fn classify_tail(tail: &[&str], is_folder: bool) -> Option<Role> {
         ["objects", fan, leaf] if !is_folder && is_hex(fan, &[2]) && is_hex(leaf, &[38, 62]) => Role::Object,
         ["objects", "pack", leaf] if !is_folder && is_of_pack(leaf) => Role::Object,
         ["objects", "info", "alternates" | "http-alternates"] => Role::State,
-        ["objects", "info" | "pack", ..] => Role::Incidental,
+        ["objects", "info" | "pack", ..] => Role::Auxiliary,
         ["lfs", "objects", ..] => Role::Object,
         ["lfs", "tmp" | "incomplete" | "cache" | "logs", ..] => Role::Private,
         ["gc.pid"] if !is_folder => Role::Lock,
         ["FETCH_HEAD" | "gc.log" | "gitk.cache" | "fsmonitor--daemon.ipc"] if !is_folder => Role::Private,
         ["fsmonitor--daemon", ..] => Role::Private,
         ["refs", "remotes" | "prefetch", ..] | ["logs", "refs", "remotes" | "prefetch", ..] => {
-            Role::Incidental
+            Role::Auxiliary
         }
-        ["ORIG_HEAD"] | ["info", "refs"] => Role::Incidental,
+        ["ORIG_HEAD"] | ["info", "refs"] => Role::Auxiliary,
         _ => return None,
     })
 }
@@ -140,7 +140,7 @@ mod tests {
                 &["HEAD", "index", "reftable/tables.list", "objects/info/alternates", "logs/refs/stash"],
             ),
             (
-                Role::Incidental,
+                Role::Auxiliary,
                 &["refs/", "objects/", "logs/refs/remotes/origin/a", "objects/pack/multi-pack-index"],
             ),
             (Role::Lock, &["index.lock", "refs/remotes/origin/a.lock", "objects/maintenance.lock", "gc.pid"]),

@@ -8,24 +8,24 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Abort, locks};
 use crate::batch::{CHANGED, Guard, Sides};
 use crate::plan::Content;
-use crate::plan::repository::{Ending, KnownFolders, Plan, Survey};
+use crate::plan::repository::{Ending, KnownFolders, Plan, Scan};
 use crate::sets::git::{self, Role};
 use crate::{Folder, FolderError, Found, Hash, LocalFile, Name, Skip, Stamp};
 
-pub(super) struct Surveyor<'a, S> {
+pub(super) struct Scanner<'a, S> {
     pub(super) guard: &'a Guard<'a, S>,
 }
 
-impl<S: Sides> Surveyor<'_, S> {
-    /// The first survey for a change. It tells our locks from those of git.
+impl<S: Sides> Scanner<'_, S> {
+    /// The first scan for a change. It tells our locks from those of git.
     pub(super) async fn begin(&self, repository: &Name, known: &KnownFolders) -> Result<Ending, Abort> {
-        let mut survey = self.read(repository, known).await?;
-        for lock in &survey.locks {
+        let mut scan = self.read(repository, known).await?;
+        for lock in &scan.locks {
             if locks::is_own(self.guard, lock).await? {
-                survey.own_locks.insert(lock.clone());
+                scan.own_locks.insert(lock.clone());
             }
         }
-        Ok(Ending::Surveyed(survey))
+        Ok(Ending::Scanned(scan))
     }
 
     /// Fails unless the disk is as planned, with no locks but these.
@@ -33,7 +33,7 @@ impl<S: Sides> Surveyor<'_, S> {
         let later = self.read(&plan.view.repository, &plan.known).await?;
         self.guard.check_marker().await?;
         let is_free = later.locks == *own_locks;
-        if is_free && plan.survey.is_confirmed_by(&later) { Ok(()) } else { Err(CHANGED.into()) }
+        if is_free && plan.scan.is_confirmed_by(&later) { Ok(()) } else { Err(CHANGED.into()) }
     }
 
     /// All files and folders in a folder, at any depth. Each folder comes before what it holds.
@@ -50,8 +50,8 @@ impl<S: Sides> Surveyor<'_, S> {
         Ok(all)
     }
 
-    async fn read(&self, repository: &Name, known: &KnownFolders) -> Result<Survey, FolderError> {
-        let (mut survey, mut unlisted) = (Survey::default(), vec![repository.clone()]);
+    async fn read(&self, repository: &Name, known: &KnownFolders) -> Result<Scan, FolderError> {
+        let (mut scan, mut unlisted) = (Scan::default(), vec![repository.clone()]);
         while let Some(folder) = unlisted.pop() {
             let stamp = match git::locate(&folder) {
                 Some((_, Role::Object)) => self.guard.folder().stamp_folder(&folder).await?,
@@ -62,21 +62,21 @@ impl<S: Sides> Surveyor<'_, S> {
                 continue;
             }
             let old_stamp = stamp.filter(|stamp| self.is_old(*stamp));
-            let entries = self.list(&folder, &mut survey).await?;
+            let entries = self.list(&folder, &mut scan).await?;
             let subfolders = entries.iter().filter(|(_, found)| **found == Found::Folder);
             let subfolders: Vec<Name> = subfolders.map(|(name, _)| name.clone()).collect();
             unlisted.extend(subfolders.iter().cloned());
-            survey.settled.extend(old_stamp.map(|stamp| (folder.clone(), (stamp, subfolders))));
-            survey.folders.insert(folder, entries);
+            scan.settled.extend(old_stamp.map(|stamp| (folder.clone(), (stamp, subfolders))));
+            scan.folders.insert(folder, entries);
         }
-        Ok(survey)
+        Ok(scan)
     }
 
     fn is_old(&self, stamp: Stamp) -> bool {
         !Content::read(Hash::of(b""), LocalFile { stamp, executable: None }, self.guard.now()).is_racy
     }
 
-    async fn list(&self, folder: &Name, survey: &mut Survey) -> Result<BTreeMap<Name, Found>, FolderError> {
+    async fn list(&self, folder: &Name, scan: &mut Scan) -> Result<BTreeMap<Name, Found>, FolderError> {
         let listed = match self.guard.folder().list(folder).await {
             Err(FolderError::Missing) => Vec::new(),
             listed => listed?,
@@ -84,7 +84,7 @@ impl<S: Sides> Surveyor<'_, S> {
         let mut entries = BTreeMap::new();
         for (name, found) in listed {
             match git::locate(&name) {
-                Some((_, Role::Lock)) => drop(survey.locks.insert(name)),
+                Some((_, Role::Lock)) => drop(scan.locks.insert(name)),
                 Some((_, Role::Private)) => {}
                 _ if name.is_in_state_folder() || self.guard.folder().admit(&name) == Err(Skip::Excluded) => {
                 }

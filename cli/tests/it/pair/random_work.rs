@@ -32,17 +32,17 @@ const INSPECT: &str = r#"git rev-parse HEAD
         sqlite3 "$database" "select x from t"
     done"#;
 
-struct Workshop<'a> {
+struct Scenario<'a> {
     hosts: &'a Hosts,
     laptops: [Laptop<'a>; 2],
     /// `None` while the laptop is cut off.
     watches: [Option<Process>; 2],
     random: SmallRng,
     /// The commits, stashes and rows whose commands have succeeded.
-    owed: BTreeSet<String>,
+    acknowledged: BTreeSet<String>,
 }
 
-impl Workshop<'_> {
+impl Scenario<'_> {
     /// Users 0 and 1 have the laptops, and user 2 a mount.
     fn run_as(&self, user: usize, script: &str) -> crate::program::CommandResult {
         match self.laptops.get(user) {
@@ -57,7 +57,7 @@ impl Workshop<'_> {
     /// A command may fail, because `pair` holds git's locks for a moment, or because working files have arrived before their commit.
     fn work(&mut self, label: &str) {
         let user = self.random.random_range(0..5) / 2;
-        let (command, is_owed) = match self.random.random_range(0..10) {
+        let (command, must_survive) = match self.random.random_range(0..10) {
             0..3 => (format!("commit {label}"), true),
             3 => (format!("commit {label} && {{ git rebase -qf HEAD~ || git rebase --abort || :; }}"), true),
             4 => (
@@ -76,13 +76,13 @@ impl Workshop<'_> {
         };
         let ran = self.run_as(user, &format!("[ ! -e .git/rebase-merge ] && {command} && echo done || :"));
         println!("user {user}: {command}: {:?} {:?}", ran.text(), ran.stderr);
-        if is_owed && ran.text().ends_with("done\n") {
-            self.owed.insert(label.to_owned());
+        if must_survive && ran.text().ends_with("done\n") {
+            self.acknowledged.insert(label.to_owned());
         }
     }
 
     /// The pause is often that after which a repository travels.
-    fn strike(&mut self) {
+    fn inject_fault(&mut self) {
         sleep(Duration::from_millis(self.random.random_range(0..3500)));
         let (laptop, fault) = (self.random.random_range(0..2), self.random.random_range(0..10));
         println!("fault {fault}, laptop {laptop}");
@@ -128,7 +128,7 @@ impl Workshop<'_> {
         let found = [0, 1, 2].map(|user| self.run_as(user, INSPECT).ok().text());
         for text in &found {
             let words: BTreeSet<String> = text.split_whitespace().map(str::to_owned).collect();
-            assert_eq!(self.owed.difference(&words).next(), None, "{text}");
+            assert_eq!(self.acknowledged.difference(&words).next(), None, "{text}");
             assert_eq!(text.lines().next(), found[0].lines().next());
         }
     }
@@ -151,21 +151,22 @@ fn every_commit_and_row_survives() {
         let Some(hosts) = Hosts::on_loopback(3) else { return };
         let (_admin, anna, ben) = found(&hosts);
         anna.sh("mkdir -p docs/code; sqlite3 docs/books.db 'create table t(x)'").ok();
-        let (random, owed) = (SmallRng::seed_from_u64(seed), BTreeSet::new());
-        let mut workshop =
-            Workshop { hosts: &hosts, laptops: [anna, ben], watches: [None, None], random, owed };
-        workshop.run_as(0, "git init -q -b main --template=; commit first").ok();
-        workshop.laptops.iter().for_each(|laptop| drop(laptop.sync()));
+        let random = SmallRng::seed_from_u64(seed);
+        let acknowledged = BTreeSet::new();
+        let mut scenario =
+            Scenario { hosts: &hosts, laptops: [anna, ben], watches: [None, None], random, acknowledged };
+        scenario.run_as(0, "git init -q -b main --template=; commit first").ok();
+        scenario.laptops.iter().for_each(|laptop| drop(laptop.sync()));
         for round in 0..ROUNDS {
             println!("seed {seed}, round {round}");
-            workshop.watches = workshop.laptops.each_ref().map(|laptop| Some(laptop.spawn("pair", WATCH)));
+            scenario.watches = scenario.laptops.each_ref().map(|laptop| Some(laptop.spawn("pair", WATCH)));
             for act in 0..ACTS {
-                workshop.work(&format!("work-{round}-{act}"));
-                workshop.strike();
+                scenario.work(&format!("work-{round}-{act}"));
+                scenario.inject_fault();
             }
-            workshop.settle();
+            scenario.settle();
         }
-        println!("seed {seed}: {} commits, stashes and rows have survived", workshop.owed.len());
-        assert!(workshop.owed.len() >= ROUNDS as usize, "most commands have failed");
+        println!("seed {seed}: {} commits, stashes and rows have survived", scenario.acknowledged.len());
+        assert!(scenario.acknowledged.len() >= ROUNDS as usize, "most commands have failed");
     }
 }
