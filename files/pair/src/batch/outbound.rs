@@ -119,6 +119,7 @@ impl<S: Sides> Outbound<'_, S> {
             Ok(record) => record.into(),
             Err(StoreError::Denied(_)) if known_bug::is_back(KnownBug::UnknownIsAbsent) => There::Absent,
             Err(StoreError::Denied(why)) => There::Unknown(Arc::new(Trouble::Denied(why))),
+            Err(StoreError::Link(link)) => There::Unknown(Arc::new(Trouble::Link(link))),
             Err(StoreError::Unsupported(why)) => There::Unknown(Arc::new(Trouble::Unsupported(why))),
             Err(error) => return Err(error.into()),
         };

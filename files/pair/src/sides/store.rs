@@ -174,7 +174,7 @@ pub trait Store {
         false
     }
 
-    /// Whether this record is a symbolic link. [`Store::stat`] refuses one that is a git hook as [`StoreError::Unsupported`].
+    /// Whether this record is a symbolic link. [`Store::stat`] refuses one that is a git hook as [`StoreError::Link`].
     fn is_link(&self, _name: &Name, _record: Record) -> bool {
         false
     }

@@ -99,6 +99,7 @@ impl<S: Sides> Receiver<'_, S> {
         released?;
         let folders = all.iter().map(|(name, _)| name).filter(|name| name.is_folder());
         self.remove_folders([&view.repository].into_iter().chain(folders)).await?;
+        self.log.note([Fact::Base(view.repository.clone(), None)]);
         Ok(Ending::Received(Vec::new()))
     }
 

@@ -79,6 +79,10 @@ fn adapt_folder(tree: &Tree, name: &Name, role: Role, presence: Presence, step: 
         is_new && git::locate(name).is_some_and(|(_, role)| role == Role::Object)
     };
     match step {
+        // Only the laptop that has written the record of a repository without a state may take it back.
+        Step::Note(Some(_)) if !presence.there && git::find_repository(name) == Some(name.as_str()) => {
+            Step::Rest
+        }
         Step::Note(_) => step,
         Step::MakeFolder { .. } if presence.there && tree.within(name.as_str()).any(is_wanted) => step,
         Step::Delete { .. } | Step::RemoveFolder if role == Role::Object => step,

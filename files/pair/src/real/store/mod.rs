@@ -143,7 +143,7 @@ impl Store for ClusterStore {
             Ok(object) => {
                 let record = self.link.records.of_object(object)?;
                 if git::is_hook(name) && self.is_link(name, record) {
-                    return Err(StoreError::Unsupported(SkippedLink::InRepository.to_string()));
+                    return Err(StoreError::Link(SkippedLink::InRepository));
                 }
                 Ok(Some(record))
             }
