@@ -91,7 +91,7 @@ pub enum Transacted {
         version: u64,
     },
     /// Nothing was done, because a condition was not met.
-    Refuted {
+    ConditionFailed {
         /// The name that was not as expected, unless it is no valid one.
         name: Option<Name>,
     },
@@ -171,6 +171,11 @@ pub trait Store {
 
     /// Whether `name` is more open in the store than a private local file.
     fn exposes(&self, _name: &Name, _local: Self::File) -> bool {
+        false
+    }
+
+    /// Whether this record is a symbolic link. [`Store::stat`] refuses one that is a git hook as [`StoreError::Link`].
+    fn is_link(&self, _name: &Name, _record: Record) -> bool {
         false
     }
 
