@@ -93,7 +93,9 @@ pub enum Trouble {
     #[error("{0}")]
     Repository(RepositoryWait),
     /// It is a git repository, and the cluster is below level 5.
-    #[error("a git repository is sent only when the cluster has reached level 5; upgrade all its machines")]
+    #[error(
+        "a git repository is sent only when the cluster has reached level 5; `gossamer status` shows what that waits for"
+    )]
     NoTransactions,
     /// It has changed during each of several attempts.
     #[error("it keeps changing; close the program that writes it, or --exclude it")]
@@ -173,6 +175,9 @@ pub enum Wait {
          uses it, or closed and synced on the laptop that does"
     )]
     InUseThere,
+    /// A program in a mount holds a lock on it.
+    #[error("this SQLite database is in use in a mount, and will be synced when it is closed there")]
+    LockedThere,
 }
 
 /// What a git repository waits for.

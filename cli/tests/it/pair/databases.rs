@@ -85,6 +85,33 @@ fn only_closed_databases_travel() {
     assert!(!anna.path("persist.db-journal").exists());
 }
 
+/// The mount has not stored its journal yet, and would apply it to the laptop's version.
+#[test]
+fn a_transaction_in_a_mount_holds_the_upload() {
+    if lacks(&[Need::Program("sqlite3"), Need::Fuse]) {
+        return;
+    }
+    let Some(hosts) = Hosts::on_loopback(3) else { return };
+    let (_admin, anna, _ben) = found(&hosts);
+    for mode in ["delete", "wal"] {
+        let file = &format!("{mode}.db");
+        run_sql(
+            &anna,
+            file,
+            &[&format!("pragma journal_mode={mode}"), "create table t(x); insert into t values (1)"],
+        );
+        anna.sync();
+        run_sql(&anna, file, &["insert into t values (2)"]);
+        let work = format!("sqlite3 -bail mnt/{file} 'begin; insert into t values (3)' '{SYNC}' commit");
+        anna.sh(&format!("mkdir -p mnt; gossamer mount family/docs/ mnt -- {work}")).ok();
+        assert_waits(&anna, file, "in a mount");
+        anna.pair("").exit(4);
+        let copy = anna.status()["conflicts"][0].as_str().unwrap().to_owned();
+        assert_eq!([read_rows(&anna, file), read_rows(&anna, &copy)], ["1,3", "1,2"], "{mode}");
+        anna.sh(&format!("rm 'docs/{copy}'; gossamer pair docs")).ok();
+    }
+}
+
 /// A mount or a laptop with 0.4.0 stores a log, and then the newer database before it deletes that log. Neither a laptop nor undo puts
 /// these two together. A log that was deleted with its database comes back with it.
 #[test]

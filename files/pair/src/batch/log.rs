@@ -45,6 +45,7 @@ impl From<StoreError> for Failure {
             StoreError::Denied(why) => Trouble::Denied(why).into(),
             StoreError::Unsupported(why) => Trouble::Unsupported(why).into(),
             StoreError::Link(link) => Trouble::Link(link).into(),
+            StoreError::Locked(name) => Trouble::Database { name, cause: crate::Wait::LockedThere }.into(),
             StoreError::Failed(why) => Trouble::Failed(why).into(),
             StoreError::Unreachable(_) | StoreError::LoggedOut(_) => Failure::Halt(error.into()),
         }

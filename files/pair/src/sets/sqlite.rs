@@ -5,6 +5,7 @@
 //! - A database is not sent while it has a journal or a write lock. That is checked after its stamp was taken, and the upload keeps the stamp.
 //! - A database is not replaced, renamed or deleted on the disk while it has a journal or is open. None is put beside a journal.
 //! - While the store has a journal, its database is not fetched, and is changed on neither side.
+//! - A database in the store is not replaced while a mount has locked it. The real store sees to that, by taking its lease.
 //!
 //! # What it does not guarantee
 //! - Safety for a program that opens a database between the last check and the rename.

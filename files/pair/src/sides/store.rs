@@ -117,6 +117,9 @@ pub enum StoreError {
     /// The record is a symbolic link that is not synced.
     #[error("{0}")]
     Link(crate::SkippedLink),
+    /// A program in a mount has locked this SQLite database. Nothing was done.
+    #[error("{0} is locked in a mount")]
+    Locked(Name),
     /// Anything else that concerns this name alone, such as a full or unreadable disk on either side. It is tried again later.
     #[error("{0}")]
     Failed(String),

@@ -2,6 +2,7 @@
 
 mod download;
 mod feed;
+mod lease;
 mod links;
 mod records;
 mod refusals;
@@ -23,6 +24,7 @@ use gossamer_world::World;
 use tokio::sync::Semaphore;
 
 use self::feed::ClusterFeed;
+use self::lease::{DatabaseLease, MAX_LEASES};
 use self::links::Symlinks;
 use self::records::Records;
 use self::refusals::Refusals;
@@ -49,6 +51,7 @@ struct Link {
     refusals: Refusals,
     budget: Budget,
     opens: Semaphore,
+    leases: Semaphore,
     progress: Arc<dyn Progress>,
     world: World,
 }
@@ -66,6 +69,7 @@ impl ClusterStore {
                 refusals: Refusals::default(),
                 budget,
                 opens,
+                leases: Semaphore::new(MAX_LEASES),
                 progress,
                 world,
             }),
@@ -182,8 +186,14 @@ impl Store for ClusterStore {
         let turn = link.opens.acquire().await;
         // A later change of the mode changes the stamp.
         let mode = read_mode(file.as_deref());
-        let source = StampedFile::open(&link.world, file, stamp).await?;
+        let source = StampedFile::open(&link.world, file.clone(), stamp).await?;
         drop(turn);
+        let lease = match (&file, condition) {
+            (Some(local), Condition::IfVersion(_)) => {
+                Box::pin(DatabaseLease::acquire(link, name, local, stamp.size)).await?
+            }
+            _ => None,
+        };
         let options = PutOptions { condition: Some(condition), attributes: Some(attributes) };
         let stored = if replaces_link {
             Box::pin(links.put_with_mode(&full, source, options, REGULAR | mode.bits())).await
@@ -191,6 +201,9 @@ impl Store for ClusterStore {
             let upload = rule::Upload { name: &full, options, mode };
             Box::pin(put_within_mode(&link.client, upload, source, &*link.progress)).await
         };
+        if let Some(lease) = lease {
+            Box::pin(lease.release()).await;
+        }
         match stored.inspect_err(|error| link.refusals.note(&full, error)) {
             Ok(stored) => Ok(Record {
                 version: stored.version,
