@@ -61,7 +61,7 @@ fn readers_and_writers() {
     );
 
     work(&anna, "code", "commit anna");
-    work(&ben, "code", "commit ben");
+    work(&ben, "code", "commit ben; git branch idea; echo untracked >notes");
     anna.sync();
     let said = ben.pair("").exit(4).stderr;
     let merge = said.lines().find_map(|line| line.split_once("/docs/code: ")).unwrap().1;
@@ -70,7 +70,8 @@ fn readers_and_writers() {
     anna.sync();
     assert!(anna.pair("--status").exit(4).text().contains(merge));
     work(&anna, "code", &format!("git --git-dir .git\\ \\(* fsck --no-dangling; {merge} --no-edit"));
-    assert_eq!(work(&anna, "code", "git status -s; cat anna ben"), "anna\nben\n");
+    assert_eq!(work(&anna, "code", "git status -s; cat anna ben"), "?? notes\nanna\nben\n");
+    assert!(work(&anna, "code", "git for-each-ref").contains("/heads/idea"));
 }
 
 /// Other formats and a submodule, through the life of a project: it is cloned, changed, packed, renamed and deleted.
