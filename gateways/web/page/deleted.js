@@ -20,6 +20,7 @@ const NAMES_PER_REQUEST = 1000;
 export async function retainedFor(names) {
   const buckets = new Set(names.map((name) => name.slice(0, name.indexOf('/') + 1)));
   const all = await Promise.all([...buckets].map((name) => ask('GET', `/api/retained${query({ name })}`).catch(() => ({ keep_ms: 0, min_keep_ms: 0 }))));
+  /** @param {'keep_ms' | 'min_keep_ms'} field */
   const shortest = (field) => Math.min(...all.map((bucket) => (bucket.versioning ? Infinity : bucket[field])));
   return { ms: shortest('keep_ms'), minMs: shortest('min_keep_ms') };
 }
