@@ -24,7 +24,8 @@ impl Client {
         self.0.bandwidth.down.wait_turn(most_bytes).await;
         let mut budget = self.budget(progress, format!("get {} files", names.len()));
         let many = read_past::Kind::ReadMany(ReadMany { names: names.clone() });
-        let found = match self.ask_in_view(many, &mut budget).await? {
+        let answer = self.ask_in_view(many, &mut budget).await;
+        let found = match answer.inspect_err(|_| self.0.bandwidth.down.refund(most_bytes))? {
             outcome::Kind::FoundMany(many) if many.found.len() == names.len() => many.found,
             _ => return Err(budget.nonsense("other files than were asked for").into()),
         };
