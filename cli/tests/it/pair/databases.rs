@@ -93,6 +93,7 @@ fn a_transaction_in_a_mount_holds_the_upload() {
     }
     let Some(hosts) = Hosts::on_loopback(3) else { return };
     let (_admin, anna, _ben) = found(&hosts);
+    anna.sh("mkdir -p docs mnt").ok();
     for mode in ["delete", "wal"] {
         let file = &format!("{mode}.db");
         run_sql(
@@ -103,8 +104,12 @@ fn a_transaction_in_a_mount_holds_the_upload() {
         anna.sync();
         run_sql(&anna, file, &["insert into t values (2)"]);
         let work = format!("sqlite3 -bail mnt/{file} 'begin; insert into t values (3)' '{SYNC}' commit");
-        anna.sh(&format!("mkdir -p mnt; gossamer mount family/docs/ mnt -- {work}")).ok();
-        assert_waits(&anna, file, "in a mount");
+        anna.sh(&format!("gossamer mount family/docs/ mnt -- {work}")).ok();
+        let said = anna.sh("cat said").ok().text();
+        assert!(
+            said.contains(&format!("{file} is not synced: this SQLite database is in use in a mount")),
+            "{said}"
+        );
         anna.pair("").exit(4);
         let copy = anna.status()["conflicts"][0].as_str().unwrap().to_owned();
         assert_eq!([read_rows(&anna, file), read_rows(&anna, &copy)], ["1,3", "1,2"], "{mode}");
