@@ -49,11 +49,11 @@ fn symptom(bug: KnownBug) -> &'static str {
 fn last_found_by(bug: KnownBug) -> u64 {
     match bug {
         KnownBug::AcknowledgedBeforeSync => 0,
-        KnownBug::BarrierBeforeClaim => 19,
+        KnownBug::BarrierBeforeClaim => 36,
         KnownBug::SealedUnderAnotherMembership => 0,
         KnownBug::CollectedUnderUncommitted => 11,
         KnownBug::IdUsedTwice => 0,
-        KnownBug::LateResultAccepted => 7,
+        KnownBug::LateResultAccepted => 26,
         KnownBug::LeadsWithoutDisk => 0,
         KnownBug::NewBeforeLevel => 1,
         KnownBug::ConfirmedOnFailedDisk => 21,

@@ -358,7 +358,14 @@ impl LedgerState {
         }
         match (&command.kind, result) {
             (Some(Kind::Commit(commit)), _) if done_now => self.judge_commit(at, commit),
-            (_, Applied::Transacted { .. }) => self.counter.happened("transaction applied"),
+            (_, Applied::Transacted { version, .. }) if *version == at.index => {
+                self.counter.happened("transaction applied");
+                for change in command.changes() {
+                    if let Some(Kind::Commit(commit)) = &change.kind {
+                        self.judge_commit(at, commit);
+                    }
+                }
+            }
             (Some(Kind::Admit(admit)), Applied::Admitted { node }) => self.judge_id(*node, &admit.storage_id),
             (Some(Kind::Collect(collect)), Applied::Collected) if collect.number > self.collect_number => {
                 self.counter.happened("collect applied");

@@ -20,9 +20,14 @@ use crate::workload::NAMES;
 #[derive(Default)]
 pub struct PartnerTracker {
     partnership: Option<Partnership>,
-    /// The chunks that the clients' large files have now.
-    files: BTreeMap<String, Vec<Hash>>,
+    /// The large files that the clients have now.
+    files: BTreeMap<String, LargeFile>,
     due: Option<PairedCommit>,
+}
+
+struct LargeFile {
+    version: u64,
+    chunks: Vec<Hash>,
 }
 
 /// What the partner has to hold after the entries that were committed since the last check.
@@ -62,26 +67,37 @@ impl PartnerTracker {
         result: &Applied,
         counter: &Counter,
     ) -> Vec<Hash> {
-        let is_done = matches!(result, Applied::Written { version, .. } | Applied::Removed { version } if *version == at.index);
-        if is_done {
-            command.affected_names().for_each(|name| drop(self.files.remove(name)));
+        if let Some(Kind::SetPartner(set)) = &command.kind {
+            counter.happened(&format!("partner: {:?}", set.state()));
+            self.partnership = set.apply_to(self.partnership, at.into());
+            return self.files.values().flat_map(|file| &file.chunks).copied().collect();
         }
-        match &command.kind {
-            Some(Kind::SetPartner(set)) => {
-                counter.happened(&format!("partner: {:?}", set.state()));
-                self.partnership = set.apply_to(self.partnership, at.into());
-                self.files.values().flatten().copied().collect()
+        match *result {
+            Applied::Written { version, .. } | Applied::Transacted { version, .. } if version == at.index => {
+                command.changes().iter().flat_map(|change| self.follow_write(change, version)).collect()
             }
-            // With `copies N`, no node need hold the whole file.
-            Some(Kind::Commit(commit)) if is_done && commit.placed_under == 0 => {
-                let chunks = Hash::list(&commit.chunks).unwrap_or_default();
-                if NAMES.contains(&commit.name.as_str()) {
-                    self.files.insert(commit.name.clone(), chunks.clone());
-                }
-                chunks
+            // This is the version of the file that was removed.
+            Applied::Removed { version } => {
+                let is_removed = |name: &str| command.affected_names().any(|removed| removed == name);
+                self.files.retain(|name, file| file.version != version || !is_removed(name));
+                Vec::new()
             }
             _ => Vec::new(),
         }
+    }
+
+    /// Returns the chunks of the large file that this change has written.
+    fn follow_write(&mut self, change: &v1::Command, version: u64) -> Vec<Hash> {
+        change.affected_names().for_each(|name| drop(self.files.remove(name)));
+        // With `copies N`, no node need hold the whole file.
+        let Some(Kind::Commit(commit @ v1::Commit { placed_under: 0, .. })) = &change.kind else {
+            return Vec::new();
+        };
+        let chunks = Hash::list(&commit.chunks).unwrap_or_default();
+        if NAMES.contains(&commit.name.as_str()) {
+            self.files.insert(commit.name.clone(), LargeFile { version, chunks: chunks.clone() });
+        }
+        chunks
     }
 
     /// Notes that the entries after this call belong to a recovered cluster.
