@@ -118,12 +118,13 @@ pub(super) async fn offer(
 ) -> Result<Offer, String> {
     let channel = peers.channel(node).ok_or("its address is not known")?;
     let mut peer = v1::peer_client::PeerClient::with_interceptor(channel, peers.target(node));
-    let asked = peer.offer(v1::OfferRequest { hashes: Hash::join(hashes), pins: keeping == Keeping::Pinned });
+    let pins = keeping == Keeping::Pinned;
+    let asked = peer.offer(v1::OfferRequest { hashes: Hash::join(hashes), pins, wants_forms: false });
     // The hashes travel in both directions.
     let time = RPC + carried(2 * hashes.len() * Hash::BYTES);
     let offered =
         tokio::time::timeout(time, asked).await.map_err(|_| format!("no answer within {time:?}"))?;
-    let v1::OfferAnswer { ticket, data_addr, held, together } =
+    let v1::OfferAnswer { ticket, data_addr, held, together, .. } =
         offered.map_err(|status| Failure::from(status).message)?.into_inner();
     let held = Hash::list(&held).map_err(|error| error.to_string())?;
     Ok(Offer { ticket, data_addr, held, together })

@@ -34,8 +34,7 @@ pub(super) async fn configure(lead: &Lead, task: v1::Configure, term: u64) -> An
         return *refusal;
     }
     let is_copies = task.key == Setting::Copies.key();
-    if is_copies && let Err(refusal) = Box::pin(placement::check_copies(lead, task.value as u32, term)).await
-    {
+    if is_copies && let Err(refusal) = Box::pin(placement::check_copies(lead, task.value, term)).await {
         return refusal.into();
     }
     let mut set = v1::SetSetting {

@@ -67,7 +67,7 @@ impl Peer for Service {
     }
 
     async fn offer(&self, request: Request<v1::OfferRequest>) -> Answer<v1::OfferAnswer> {
-        let v1::OfferRequest { hashes, pins } = request.into_inner();
+        let v1::OfferRequest { hashes, pins, .. } = request.into_inner();
         let hashes = Hash::list(&hashes).map_err(|error| invalid(&error.to_string()))?;
         if hashes.len() > HAVE_HASHES {
             return Err(invalid("too many hashes in one offer"));
@@ -92,6 +92,7 @@ impl Peer for Service {
             data_addr: self.node.own_address.data(),
             held,
             together: QUESTION_CHUNKS as u32,
+            forms: Vec::new(),
         }))
     }
 
@@ -121,6 +122,7 @@ impl Peer for Service {
             report: Some(report),
             collect_number: self.node.catalogue.collect_number(),
             digest: self.node.catalogue.digest().to_vec().into(),
+            pieces: Vec::new(),
         }))
     }
 

@@ -96,6 +96,7 @@ impl Spread {
             duty: placement.duty_of(*node).unwrap_or_default().into(),
             is_drained: is_marked && self.copies.is_drained(),
             missing_common: chunks.missing_common(),
+            ..ShareReport::default()
         }
     }
 

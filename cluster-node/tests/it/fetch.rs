@@ -143,7 +143,7 @@ impl v1::peer_server::Peer for Peer {
         let held: Bytes = Hash::join(&held);
         let ticket = self.tickets.issue(&Grant::Read { list: Hash::of(&held) });
         let (data_addr, together) = (self.data_addr.clone(), self.together);
-        Ok(Response::new(v1::OfferAnswer { ticket, data_addr, held, together }))
+        Ok(Response::new(v1::OfferAnswer { ticket, data_addr, held, together, forms: Vec::new() }))
     }
     async fn read_index(
         &self,

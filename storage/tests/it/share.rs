@@ -90,7 +90,7 @@ fn missing_and_surplus_follow_references_and_placement() {
                             copies: 2,
                             nodes,
                             table,
-                            is_gathering: false,
+                            ..Default::default()
                         }),
                     );
                 }

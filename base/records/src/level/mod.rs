@@ -142,6 +142,9 @@ pub const TRANSACTIONS: u32 = 5;
 /// The first level at which a new cluster has thirty days of undo, which give way on filling disks (ADR 139).
 pub const LONG_UNDO: u32 = 5;
 
+/// The first level at which large files can be stored in [pieces](crate::placement::Form) (ADR 143).
+pub const PARITY: u32 = 5;
+
 /// What is new in a level, and the rules that are valid in it.
 #[derive(Debug)]
 pub struct Level {
@@ -414,6 +417,8 @@ pub const LEVELS: &[Level] = &[
             ("Reservation", &[1, 2, 3, 4, 5]),
             ("Reserve", &[1, 2, 3, 4, 5, 6]),
             ("Room", &[1, 2, 3]),
+            // Parity.
+            ("Placement", &[500, 501, 502]),
             // Partners.
             ("Command", &[400]),
             ("Commit", &[400]),

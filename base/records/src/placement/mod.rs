@@ -1,21 +1,35 @@
 //! Which nodes store the content of files over 64 KiB, the *bulk chunks* (ADR 71). Every node stores all other chunks, the *common* ones.
 //!
-//! The *assignees* of a [`Shard`] have to store it. A copy on another node is *surplus*.
+//! The *assignees* of a [`Shard`] have to store it. A copy on another node is *surplus*. With `copies K+M`, the assignee at
+//! each position of a shard's row stores the piece with that position (ADR 143).
+//!
+//! # Layout
+//! - `copies`: the setting; `form`: whole chunks and pieces; `shard`: ranges of hashes
+//! - `plan`: assigns the shards; `quorum`: which nodes a write needs
 //!
 //! # Invariants
 //! - With `copies all`, only arbiters are spared. With `copies N`, a node that is not listed has no shards.
 //! - Silence changes neither the number of copies nor the number of zones that a write needs.
 
+mod copies;
+mod form;
+mod plan;
 mod quorum;
 mod shard;
 
 use std::collections::BTreeMap;
 
+pub use copies::{Copies, NotCopies};
+pub use form::{Form, Forms, MAX_DATA_PIECES, MAX_PARITY_PIECES, PieceId};
+pub use plan::{Unplaceable, capacity_bytes, check_machines, plan};
 pub use quorum::Quorum;
 pub use shard::{SHARDS, Shard, Shards};
 
 use crate::limits::INLINE_BYTES;
 use crate::v1::{Duty, PlacedNode, Placement};
+
+/// Stands in the table for a position that no node has.
+pub const VACANT: u32 = u32::MAX;
 
 /// Whether the content of a file of this size is bulk.
 pub fn is_bulk(size: u64) -> bool {
@@ -49,7 +63,17 @@ impl PlacedNode {
 }
 
 impl Placement {
-    /// Whether the cluster has `copies N`.
+    /// How it stores large files. On the way back to `all`, these are the whole copies of the table.
+    pub fn scheme(&self) -> Copies {
+        Copies::from_fields(self.copies, self.data_pieces)
+    }
+
+    /// Whether the cluster has `copies K+M`.
+    pub fn has_parity(&self) -> bool {
+        self.data_pieces > 0
+    }
+
+    /// Whether the cluster has `copies N` or `copies K+M`.
     pub fn is_spread(&self) -> bool {
         self.copies > 0
     }
@@ -84,6 +108,19 @@ impl Placement {
         self.row(shard).iter().filter_map(|at| self.nodes.get(*at as usize)).map(|node| node.id)
     }
 
+    /// The assignees of a shard, each with the form that it has to store.
+    pub fn forms_of(&self, shard: Shard) -> impl Iterator<Item = (u64, Form)> {
+        self.row(shard).iter().enumerate().filter_map(|(position, at)| {
+            let form = PieceId::new(self.data_pieces as usize, position).map_or(Form::Whole, Form::Piece);
+            Some((self.nodes.get(*at as usize)?.id, form))
+        })
+    }
+
+    /// The form in which the table has a node store a shard.
+    pub fn form_of(&self, id: u64, shard: Shard) -> Option<Form> {
+        self.forms_of(shard).find(|(node, _)| *node == id).map(|(_, form)| form)
+    }
+
     /// The shards that a node has to store.
     pub fn shards_of(&self, id: u64) -> Shards {
         match self.duty_of(id) {
@@ -109,28 +146,37 @@ impl Placement {
         counts
     }
 
-    /// The number of shards of which no assignee survives. 0 with `all`.
+    /// The number of shards that the surviving assignees cannot read. 0 with `all`.
     pub fn shards_without(&self, survives: impl Fn(u64) -> bool) -> usize {
-        Shard::all().filter(|shard| self.is_spread() && !self.assignees_of(*shard).any(&survives)).count()
+        let needed = self.scheme().data_pieces();
+        let is_lost =
+            |shard: &Shard| self.assignees_of(*shard).filter(|node| survives(*node)).count() < needed;
+        Shard::all().filter(|shard| self.is_spread() && is_lost(shard)).count()
     }
 
     /// The bytes of bulk chunks, each counted once, with which the first node is full.
     pub fn capacity_bytes(&self) -> u64 {
-        let limit =
-            |(id, shards)| Some(self.node(id)?.space_bytes.saturating_mul(SHARDS as u64) / shards as u64);
+        let limit = |(id, shards)| plan::content_bytes(self.scheme(), self.node(id)?, shards);
         self.shard_counts().into_iter().filter_map(limit).min().unwrap_or(0)
     }
 
-    /// Whether the nodes are in order, and each shard has at most `copies` different data nodes.
+    /// Whether the nodes are in order, and each shard has different data nodes: at most `copies`, or one for each piece that is
+    /// not vacant.
     pub fn is_valid(&self) -> bool {
         let is_data = |at: &u32| self.nodes.get(*at as usize).is_some_and(|node| node.duty() == Duty::Data);
-        let is_distinct = |row: &[u32]| (0..row.len()).all(|at| !row[..at].contains(&row[at]));
-        matches!(self.copies, 0 | 2..=7)
+        let is_vacant = |at: &u32| *at == VACANT && self.has_parity();
+        let is_distinct =
+            |row: &[u32]| (0..row.len()).all(|at| is_vacant(&row[at]) || !row[..at].contains(&row[at]));
+        let full_length = SHARDS * self.scheme().machines().unwrap_or(0);
+        let is_code_valid =
+            self.is_spread() && self.may_have_pieces && !self.is_gathering && self.table.len() == full_length;
+        self.scheme().is_valid()
+            && (!self.has_parity() || is_code_valid)
             && self.nodes.is_sorted_by(|first, second| first.id < second.id)
             && self.nodes.iter().all(|node| Duty::try_from(node.duty).is_ok())
             && self.table.len().is_multiple_of(SHARDS)
-            && self.table.len() <= SHARDS * self.copies as usize
-            && self.table.iter().all(is_data)
+            && self.table.len() <= full_length
+            && self.table.iter().all(|at| is_data(at) || is_vacant(at))
             && Shard::all().all(|shard| is_distinct(self.row(shard)))
     }
 

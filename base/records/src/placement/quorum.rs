@@ -1,6 +1,6 @@
 //! Which nodes have to hold a bulk chunk before its write is acknowledged.
 
-use super::Shard;
+use super::{Shard, Zone};
 use crate::v1::{Duty, Placement};
 
 /// The rule for bulk chunks under one placement and one set of voters.
@@ -39,6 +39,11 @@ impl<'a> Quorum<'a> {
             return self.voters.to_vec();
         }
         self.placement.nodes.iter().filter(|node| node.duty() != Duty::Draining).map(|node| node.id).collect()
+    }
+
+    /// What fails together with this node: its zone, or the node alone if all are in one zone.
+    pub fn failure_zone(&self, node: u64) -> Zone<'a> {
+        if self.needs_two_zones { self.placement.zone_of(node) } else { Zone::Alone(node) }
     }
 
     /// How many more machines are needed beside these different candidates.

@@ -35,7 +35,7 @@ pub struct Number {
 pub enum Unit {
     /// Itself.
     Count,
-    /// Itself, but 0 is written `all`.
+    /// A value of [`Copies`](crate::placement::Copies).
     CountOrAll,
     /// Bytes per second.
     Rate,

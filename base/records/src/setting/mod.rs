@@ -13,6 +13,7 @@ pub use entry::{Allowed, DefaultText, Entry, Form, Number, Secrecy, Text, Unit};
 pub use table::{Setting, TextSetting};
 
 use crate::history::LONG_KEEP_MS;
+use crate::placement::Copies;
 use crate::{level, share};
 
 /// The value of [`TextSetting::Chunks`] while none is set.
@@ -89,7 +90,14 @@ impl Rules {
         if entry.level > self.level {
             return Err(SettingError::Unknown(entry.key.to_owned()));
         }
-        if entry.value.allowed.contains(value) { Ok(()) } else { Err(SettingError::Number(setting)) }
+        let is_parity = setting == Setting::Copies
+            && self.level >= level::PARITY
+            && Copies::from_setting(value).is_some_and(Copies::has_parity);
+        if is_parity || entry.value.allowed.contains(value) {
+            Ok(())
+        } else {
+            Err(SettingError::Number(setting))
+        }
     }
 
     /// Refuses a text that the setting cannot have.

@@ -1,7 +1,7 @@
 //! The leader keeps the placement in step with the setting `copies`, the members and their space (ADR 71).
 //!
 //! # Layout
-//! - `roster`: which nodes are listed; `plan`: which shards each gets
+//! - `roster`: which nodes are listed. [`plan`] then gives them their shards
 //! - `requests`: checks what people ask for; `summary`: the figures for `status`
 //!
 //! # Invariants
@@ -9,7 +9,6 @@
 //! - The table is removed only while commits pause, and a majority of the voters holds everything.
 //! - A cluster with `copies all` that has never had an arbiter has no placement, and its leader asks nobody.
 
-mod plan;
 mod requests;
 mod roster;
 mod summary;
@@ -18,6 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gossamer_proto::limits::RPC;
+use gossamer_proto::placement::{Copies, plan};
 use gossamer_proto::setting::Setting;
 use gossamer_proto::v1::{self, Duty, PlacedNode, Placement, command};
 use tokio::time::sleep;
@@ -32,8 +32,8 @@ use crate::storage::kv::backend::BackendError;
 
 /// Time between two censuses.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// Commits pause for the return to `all` once the voters lack no more than this. Under load, some chunks are always on their way.
-const GATHERED_BYTES: u64 = 64 << 20;
+/// Under load, a node may lack this much only because it is on its way. Commits pause for the return to `all` once the voters lack no more.
+const UNDER_WAY_BYTES: u64 = 64 << 20;
 /// How often the voters are asked during that pause.
 const GATHER_ATTEMPTS: u32 = 4;
 
@@ -135,19 +135,42 @@ impl Planner {
 
 /// Makes the placement list the nodes of `basis` and follow the setting. Returns its index.
 async fn place(lead: &Lead, Basis { census, present, nodes }: &Basis, term: u64) -> Result<u64, Unplaced> {
-    let wished = lead.node.catalogue.setting(Setting::Copies) as u32;
-    let is_gathering = wished == 0 && present.is_spread();
-    let copies = if is_gathering { present.copies } else { wished };
-    let is_needed =
-        copies > 0 || present.is_selective() || nodes.iter().any(|node| node.duty() == Duty::Arbiter);
-    if !is_needed || (copies, is_gathering, nodes) == (present.copies, present.is_gathering, &present.nodes) {
+    let wished = read_setting(lead);
+    let is_gathering = wished == Copies::All && present.is_spread();
+    // Writes on the way back to `all` store whole copies, which survive as many losses.
+    let copies = if is_gathering { Copies::from_fields(present.copies, 0) } else { wished };
+    let is_needed = copies != Copies::All
+        || present.is_selective()
+        || nodes.iter().any(|node| node.duty() == Duty::Arbiter);
+    if !is_needed || (copies, is_gathering, nodes) == (present.scheme(), present.is_gathering, &present.nodes)
+    {
         return Ok(present.index);
     }
     let (former, nodes) = (roster::renamed(present, census), nodes.clone());
-    let planned = lead.node.world.blocking.run(move || plan::plan(&former, copies, nodes)).await;
+    let planned = lead.node.world.blocking.run(move || plan(&former, copies, nodes)).await;
     // What a node needs in order to vote must not change while the voters do.
     let _open = lead.node.proposer.unpaused().await;
-    propose(lead, Placement { is_gathering, ..planned }, term).await
+    let is_orderly = planned.may_have_pieces && is_intact(census, present);
+    propose(lead, Placement { is_gathering, is_orderly, ..planned }, term).await
+}
+
+fn read_setting(lead: &Lead) -> Copies {
+    Copies::from_setting(lead.node.catalogue.setting(Setting::Copies)).unwrap_or(Copies::All)
+}
+
+/// Whether all machines that may have bulk chunks answer, and have lost none.
+fn is_intact(census: &Census, present: &Placement) -> bool {
+    let listed = present.nodes.iter().map(|node| node.id);
+    let mut holders = listed.chain(census.members.iter().copied());
+    holders.all(|node| {
+        let Some(report) = census.reports.get(&node) else {
+            let is_removed_empty =
+                !census.members.contains(&node) && present.duty_of(node) == Some(Duty::Draining);
+            return is_removed_empty || matches!(present.duty_of(node), None | Some(Duty::Absent));
+        };
+        let has_counted = present.is_orderly || census.settled_share(node, present).is_some();
+        has_counted && report.endangered_bytes() <= UNDER_WAY_BYTES
+    })
 }
 
 /// Removes the table, if a majority of the voters holds everything.
@@ -163,7 +186,7 @@ async fn end_gathering(
         view.membership_at.is_some() && holders.count() * 2 > view.voters.len()
     };
     let is_near = |report: &v1::NodeReport| {
-        report.missing_bytes <= GATHERED_BYTES && report.healing_idle_ms < RPC.as_millis() as u64
+        report.missing_bytes <= UNDER_WAY_BYTES && report.healing_idle_ms < RPC.as_millis() as u64
     };
     if !is_majority(&|id| census.settled_share(id, present).is_some() && is_near(&census.reports[&id])) {
         return Ok(());
@@ -176,9 +199,14 @@ async fn end_gathering(
         if is_majority(&|id| census.is_complete(id, present)) {
             let mut nodes = present.nodes.clone();
             nodes.retain(|node| matches!(node.duty(), Duty::Data | Duty::Arbiter));
-            return propose(lead, Placement { index: present.index, nodes, ..Placement::default() }, term)
-                .await
-                .map(drop);
+            let gathered = Placement {
+                copies: 0,
+                nodes,
+                table: Vec::new(),
+                is_gathering: false,
+                ..Placement::clone(present)
+            };
+            return propose(lead, gathered, term).await.map(drop);
         }
         sleep(CHECK_INTERVAL / GATHER_ATTEMPTS).await;
     }
@@ -186,7 +214,7 @@ async fn end_gathering(
 }
 
 async fn propose(lead: &Lead, placement: Placement, term: u64) -> Result<u64, Unplaced> {
-    tracing::info!(copies = placement.copies, shards = ?placement.shard_counts(), "changing the placement");
+    tracing::info!(copies = %placement.scheme(), shards = ?placement.shard_counts(), "changing the placement");
     match lead.propose(command::Kind::SetPlacement(placement), term).await? {
         Applied::Configured => Ok(lead.node.catalogue.placement().index),
         _ => Err(Unplaced::Changing),

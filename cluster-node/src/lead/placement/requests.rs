@@ -1,26 +1,29 @@
 //! What people ask for: another number of copies, draining a node, removing one. What cannot be met is refused with the numbers.
 
 use gossamer_proto::limits::SEAL_PAUSE;
-use gossamer_proto::setting::Setting;
+use gossamer_proto::placement::{Copies, Unplaceable, capacity_bytes, check_machines};
 use gossamer_proto::size;
 use gossamer_proto::v1::{self, Duty, PlacedNode, outcome};
 use tokio::time::sleep;
 
-use super::plan::capacity_bytes;
-use super::{Basis, Unplaced, place};
+use super::{Basis, Unplaced, place, read_setting};
 use crate::lead::Lead;
 use crate::steal::answer::Answer;
 
 /// How often the nodes are asked before a removal is refused. Under load, some chunks are always on their way.
 const REMOVAL_ATTEMPTS: usize = 3;
 
-/// Checks that the cluster can hold so many copies. 0 stands for all.
-pub(in crate::lead) async fn check_copies(lead: &Lead, copies: u32, term: u64) -> Result<(), Unplaced> {
+/// Checks that the cluster can store its files as this value of the setting asks.
+pub(in crate::lead) async fn check_copies(lead: &Lead, value: u64, term: u64) -> Result<(), Unplaced> {
+    let copies = Copies::from_setting(value).unwrap_or(Copies::All);
+    if copies.has_parity() {
+        return Err(Unplaced::Refused("this program cannot store parity".to_owned()));
+    }
     let basis = lead.planner.lock().await.basis(lead, term).await?;
-    if lead.node.catalogue.setting(Setting::Copies) == u64::from(copies) {
+    if read_setting(lead) == copies {
         return Ok(());
     }
-    if copies > 0 {
+    if copies != Copies::All {
         return check_room(&basis, copies, "the cluster has");
     }
     let used_bytes = basis.census.used_bytes.ok_or(Unplaced::Changing)?;
@@ -41,13 +44,13 @@ pub(in crate::lead) async fn check_copies(lead: &Lead, copies: u32, term: u64) -
     basis.nodes.iter().find_map(obstacle).map_or(Ok(()), |why| Err(Unplaced::Refused(why)))
 }
 
-fn check_room(Basis { census, nodes, .. }: &Basis, copies: u32, has: &str) -> Result<(), Unplaced> {
-    let machines = nodes.iter().filter(|node| node.takes_shards()).count();
-    if machines < copies as usize {
-        return Err(Unplaced::Refused(format!(
-            "{copies} copies need {copies} machines for data, and {has} {machines}"
-        )));
-    }
+fn check_room(Basis { census, nodes, .. }: &Basis, copies: Copies, has: &str) -> Result<(), Unplaced> {
+    check_machines(copies, nodes).map_err(|error| match error {
+        Unplaceable::Machines { needed, found, .. } => {
+            Unplaced::Refused(format!("{copies} copies need {needed} machines for data, and {has} {found}"))
+        }
+        Unplaceable::Zones(_) => Unplaced::Refused(error.to_string()),
+    })?;
     let (used, capacity) = (census.used_bytes.ok_or(Unplaced::Changing)?, capacity_bytes(copies, nodes));
     if capacity < used {
         let (used, capacity) = (size::bytes(used), size::bytes(capacity));
@@ -67,11 +70,11 @@ pub(in crate::lead) async fn drain(lead: &Lead, task: v1::DrainNode, term: u64) 
 async fn set_draining(lead: &Lead, task: v1::DrainNode, term: u64) -> Result<u64, Unplaced> {
     let mut planner = lead.planner.lock().await;
     let mut basis = planner.basis(lead, term).await?;
-    let copies = lead.node.catalogue.setting(Setting::Copies) as u32;
+    let copies = read_setting(lead);
     if !basis.census.members.contains(&task.node) {
         return Err(Unplaced::NoNode(task.node));
     }
-    if copies == 0 {
+    if copies == Copies::All {
         return Err(Unplaced::Refused(
             "with `copies all`, no node has to be drained before `gossamer node remove`".to_owned(),
         ));

@@ -7,10 +7,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use gossamer_proto::placement::{Copies, capacity_bytes, check_machines};
 use gossamer_proto::v1::{Duty, PlacedNode, Placement};
 use tokio::time::Instant;
 
-use super::plan::capacity_bytes;
 use crate::spread::Census;
 
 /// A node's space has to change by more than itself divided by this before shards move.
@@ -36,9 +36,8 @@ pub(super) fn renamed(placement: &Placement, census: &Census) -> Placement {
 }
 
 /// Whether these nodes can hold so many copies of so many bytes.
-pub(super) fn can_hold(nodes: &[PlacedNode], copies: u32, used_bytes: u64) -> bool {
-    nodes.iter().filter(|node| node.takes_shards()).count() >= copies as usize
-        && capacity_bytes(copies, nodes) >= used_bytes
+fn can_hold(nodes: &[PlacedNode], copies: Copies, used_bytes: u64) -> bool {
+    check_machines(copies, nodes).is_ok() && capacity_bytes(copies, nodes) >= used_bytes
 }
 
 impl Roster {
@@ -87,7 +86,7 @@ impl Roster {
             let is_due = self.0.entry(reduced.id).or_insert_with(Instant::now).elapsed() >= rebuild_after;
             if let Some(used_bytes) = census.used_bytes.filter(|_| is_due && former.is_spread()) {
                 let before = std::mem::replace(&mut nodes[at], reduced);
-                if !can_hold(&nodes, former.copies, used_bytes) {
+                if !can_hold(&nodes, former.scheme(), used_bytes) {
                     nodes[at] = before;
                 }
             }

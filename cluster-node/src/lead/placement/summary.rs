@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use gossamer_proto::placement::{Quorum, SHARDS, Shard, for_uploads};
-use gossamer_proto::v1::{Placement, SpreadReport};
+use gossamer_proto::placement::{Quorum, SHARDS, Shard, capacity_bytes, for_uploads};
+use gossamer_proto::v1::{NodeReport, Placement, SpreadReport};
 use tokio::time::Instant;
 
-use super::plan::capacity_bytes;
 use crate::lead::Lead;
 use crate::spread::Census;
 
@@ -20,12 +19,15 @@ pub(super) struct Summaries {
     without: (u64, Vec<(u64, u64)>),
     /// For each node that misses chunks: since when, and how many bytes it had fetched then.
     fetching: BTreeMap<u64, (Instant, u64)>,
+    /// For each node that converts chunks: since when, and how many bytes were left then.
+    converting: BTreeMap<u64, (Instant, u64)>,
 }
 
 impl Summaries {
     pub(super) async fn next(&mut self, lead: &Lead, census: &Census) -> Option<SpreadReport> {
         let placement = Some(lead.node.catalogue.placement()).filter(|placement| placement.is_selective())?;
         if self.without.0 != placement.index {
+            self.converting.clear();
             let of = placement.clone();
             self.without =
                 (placement.index, lead.node.world.blocking.run(move || capacities_without(&of)).await);
@@ -36,6 +38,7 @@ impl Summaries {
         live.retain(|node| census.share(*node).is_some_and(|share| share.space_bytes > 0));
         let used_bytes = census.used_bytes.unwrap_or(0);
         let capacity = placement.capacity_bytes();
+        let shares = census.reports.values().filter_map(|report| report.share.as_ref());
         Some(SpreadReport {
             copies: placement.copies,
             is_gathering: placement.is_gathering,
@@ -54,24 +57,58 @@ impl Summaries {
                 .collect(),
             unheard_shards: unheard_shards(&placement, census) as u32,
             rebuild_ms: self.rebuild_ms(census),
+            data_pieces: placement.data_pieces,
+            converting_bytes: census.reports.values().map(count_unconverted).sum(),
+            converting_total_bytes: shares.map(|share| share.assigned_bytes).sum(),
+            converting_ms: self.converting_ms(&placement, census),
         })
+    }
+
+    /// The time that the slowest node needs, at its mean rate so far.
+    fn converting_ms(&mut self, placement: &Placement, census: &Census) -> u64 {
+        let mut longest = 0;
+        for (node, report) in &census.reports {
+            let left = count_unconverted(report);
+            if left == 0 {
+                self.converting.remove(node);
+            } else if census.settled_share(*node, placement).is_some() {
+                let (since, before) = self.converting.entry(*node).or_insert_with(|| (Instant::now(), left));
+                if left > *before {
+                    *since = Instant::now();
+                    *before = left;
+                }
+                let ms =
+                    (since.elapsed().as_millis() * u128::from(left)).checked_div((*before - left).into());
+                longest = longest.max(ms.unwrap_or(0));
+            }
+        }
+        longest.try_into().unwrap_or(u64::MAX)
     }
 
     fn rebuild_ms(&mut self, census: &Census) -> u64 {
         self.fetching.retain(|node, (_, before)| {
-            census.reports.get(node).is_some_and(|now| now.missing_bytes > 0 && now.fetched_bytes >= *before)
+            census
+                .reports
+                .get(node)
+                .is_some_and(|now| now.endangered_bytes() > 0 && now.fetched_bytes >= *before)
         });
-        let times = census.reports.values().filter(|report| report.missing_bytes > 0).filter_map(|report| {
-            let (since, before) =
-                *self.fetching.entry(report.id).or_insert_with(|| (Instant::now(), report.fetched_bytes));
-            (since.elapsed().as_millis() * u128::from(report.missing_bytes))
-                .checked_div((report.fetched_bytes - before).into())
-        });
+        let times =
+            census.reports.values().filter(|report| report.endangered_bytes() > 0).filter_map(|report| {
+                let (since, before) =
+                    *self.fetching.entry(report.id).or_insert_with(|| (Instant::now(), report.fetched_bytes));
+                (since.elapsed().as_millis() * u128::from(report.endangered_bytes()))
+                    .checked_div((report.fetched_bytes - before).into())
+            });
         times.max().map_or(0, |ms| ms.try_into().unwrap_or(u64::MAX))
     }
 }
 
-/// The number of shards of which no holder answers. With `copies all`, every node but the arbiter holds all of them.
+/// The bytes that a node has yet to store in other forms or places, while they are safe in their former ones.
+fn count_unconverted(report: &NodeReport) -> u64 {
+    report.share.as_ref().map_or(0, |share| share.moving_bytes + share.uncut_bytes)
+}
+
+/// The number of shards of which too few holders answer. With `copies all`, every node but the arbiter holds all of them.
 fn unheard_shards(placement: &Placement, census: &Census) -> usize {
     let answers = |node: u64| census.reports.contains_key(&node);
     if placement.is_spread() {
@@ -85,24 +122,29 @@ fn unheard_shards(placement: &Placement, census: &Census) -> usize {
 fn capacities_without(placement: &Placement) -> Vec<(u64, u64)> {
     let mut nodes = placement.nodes.clone();
     nodes.retain(|node| node.takes_shards());
-    if !placement.is_spread() || nodes.len() <= placement.copies as usize {
+    if placement.scheme().machines().is_none_or(|needed| nodes.len() <= needed) {
         return Vec::new();
     }
     nodes.sort_by_key(|node| node.space_bytes);
     let without = |at: usize| {
-        (nodes[at].id, capacity_bytes(placement.copies, &[&nodes[..at], &nodes[at + 1..]].concat()))
+        (nodes[at].id, capacity_bytes(placement.scheme(), &[&nodes[..at], &nodes[at + 1..]].concat()))
     };
     let mut capacities: Vec<_> = (0..nodes.len()).rev().take(LARGEST_NODES).map(without).collect();
     capacities.sort_unstable();
     capacities
 }
 
-/// How many machines may be lost with their copies. An assignee that misses anything does not count.
+/// How many machines may be lost with their copies. An assignee whose chunks are endangered does not count. Chunks that are still in
+/// their former forms are known to survive only one loss.
 fn spare_copies(placement: &Placement, quorum: &Quorum<'_>, census: &Census) -> usize {
-    let copies = |shard| {
-        quorum.assignees(shard).into_iter().filter(|node| census.is_complete(*node, placement)).count()
+    let is_safe = |node: &u64| {
+        let has_counted = placement.is_orderly || census.settled_share(*node, placement).is_some();
+        has_counted && census.reports.get(node).is_some_and(|report| report.endangered_chunks() == 0)
     };
-    Shard::all().map(copies).min().unwrap_or(0).saturating_sub(1)
+    let copies = |shard| quorum.assignees(shard).into_iter().filter(is_safe).count();
+    let spare = Shard::all().map(copies).min().unwrap_or(0).saturating_sub(placement.scheme().data_pieces());
+    let is_moving = |report: &NodeReport| report.endangered_chunks() < report.missing_chunks;
+    if census.reports.values().any(is_moving) { spare.min(1) } else { spare }
 }
 
 /// How many machines may fail before large writes stop. At worst, those of the smallest zones fail first.

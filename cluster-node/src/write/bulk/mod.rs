@@ -248,10 +248,9 @@ impl BulkSeal<'_> {
             placed_under: self.placement.index,
             applied: view.membership_at.map_or(0, |at| at.index).max(self.placement.index),
             shards: shards.iter().copied().collect::<Shards>().encode(),
-            is_for_drop: false,
             is_reserved: *purpose == Purpose::Reserved,
-            room: None,
             request_id: RequestId::encode(RequestId::of_scope()),
+            ..SealRequest::default()
         };
         let answer = match node == view.id {
             true => Box::pin(confirm(context, &request, self.content.hashes.clone())).await,

@@ -3,13 +3,11 @@
 use std::time::Duration;
 
 use gossamer_proto::input::typed;
+use gossamer_proto::placement::Copies;
 use gossamer_proto::setting::{Allowed, OFF, Setting, Unit, join_choices};
 
 use crate::text::{number, size};
 use crate::{Error, usage};
-
-/// How 0 is written in [`Unit::CountOrAll`].
-const ALL: &str = "all";
 
 /// Reads a value as people type it, and checks it.
 pub fn parse_number(setting: Setting, value: &str) -> Result<u64, Error> {
@@ -27,10 +25,7 @@ fn parsed(setting: Setting, value: &str) -> Result<u64, String> {
             Allowed::OneOf(choices) => format!("not a number; write {}", join_choices(choices)),
             Allowed::AtLeast(_) | Allowed::AtMost(_) => "not a whole number".to_owned(),
         }),
-        Unit::CountOrAll if plain == ALL => Ok(0),
-        Unit::CountOrAll => {
-            plain.parse().ok().filter(|count| *count > 0).ok_or_else(|| declared.refusal.to_owned())
-        }
+        Unit::CountOrAll => plain.parse().map(Copies::to_setting).map_err(|error| error.to_string()),
         Unit::RateOrOff if plain == OFF => Ok(0),
         Unit::Rate | Unit::RateOrOff => number::size(typed::bare(value).trim_end_matches("/s")),
         Unit::Retention => number::retention_ms(value),
@@ -43,7 +38,7 @@ fn parsed(setting: Setting, value: &str) -> Result<u64, String> {
 /// A value with its unit, as `config set` takes it.
 pub fn shown(setting: Setting, value: u64) -> String {
     match setting.entry().value.unit {
-        Unit::CountOrAll if value == 0 => ALL.to_owned(),
+        Unit::CountOrAll if let Some(copies) = Copies::from_setting(value) => copies.to_string(),
         Unit::Count | Unit::CountOrAll => value.to_string(),
         Unit::RateOrOff if value == 0 => OFF.to_owned(),
         // Without a space, so that it can be typed as it is shown.

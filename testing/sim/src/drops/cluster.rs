@@ -178,7 +178,7 @@ impl Cluster {
             copies: row.len().max(2) as u32,
             nodes: order.into_iter().map(|at| self.listed(at, duty(at))).collect(),
             table: row.repeat(SHARDS),
-            is_gathering: false,
+            ..Placement::default()
         };
         self.promised = self.promised.min(placement.copies as usize / 2 + 1);
         ensure!(self.propose(Kind::SetPlacement(placement))? == [Applied::Configured]);

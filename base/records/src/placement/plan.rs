@@ -4,21 +4,77 @@
 //! gaps are filled, and shards move from nodes above their quota to nodes below it.
 //!
 //! # Invariants
-//! - Each shard is in as many zones as possible.
-//! - The assignees that stay keep their positions.
+//! - Each shard is in as many zones as possible. With parity, no zone has more than M of its pieces, if that is possible.
+//! - The assignees that stay keep their positions. With parity, a position for which no node is left stays vacant.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
 
-use gossamer_proto::placement::{SHARDS, Shard};
-use gossamer_proto::v1::{PlacedNode, Placement};
+use super::{Copies, SHARDS, Shard, VACANT, Zone};
+use crate::v1::{PlacedNode, Placement};
 
-/// Plans `copies` copies on these nodes, which are sorted by id.
-pub(super) fn plan(former: &Placement, copies: u32, nodes: Vec<PlacedNode>) -> Placement {
+/// Why some machines cannot store files as the setting `copies` asks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Unplaceable {
+    /// There are too few.
+    #[error("`copies {copies}` needs {needed} machines for data, and there would be {found}")]
+    Machines {
+        /// The setting.
+        copies: Copies,
+        /// The number that it needs.
+        needed: usize,
+        /// The number that there is.
+        found: usize,
+    },
+    /// The loss of a zone would destroy files.
+    #[error(
+        "with `copies {0}`, a zone would have more pieces of a file than may be lost: add machines in other zones"
+    )]
+    Zones(Copies),
+}
+
+/// Checks that there are enough machines and zones. A cluster whose machines are all in one zone has only machines to lose.
+pub fn check_machines(copies: Copies, nodes: &[PlacedNode]) -> Result<(), Unplaceable> {
+    let Some(needed) = copies.machines() else { return Ok(()) };
+    let zones = count_takers(nodes);
+    let found = zones.values().sum();
+    if found < needed {
+        return Err(Unplaceable::Machines { copies, needed, found });
+    }
+    if zones.len() > 1 && find_zone_limit(copies, &zones) > copies.survives() {
+        return Err(Unplaceable::Zones(copies));
+    }
+    Ok(())
+}
+
+/// The number of nodes in each zone that can be given shards.
+fn count_takers(nodes: &[PlacedNode]) -> BTreeMap<Zone<'_>, usize> {
+    let mut zones = BTreeMap::new();
+    for node in nodes.iter().filter(|node| node.takes_shards()) {
+        *zones.entry(node.failure_zone()).or_default() += 1;
+    }
+    zones
+}
+
+/// How many pieces of a shard one zone may have: M, or more if positions would otherwise stay vacant. `None` without parity.
+fn find_zone_limit(copies: Copies, zones: &BTreeMap<Zone<'_>, usize>) -> Option<usize> {
+    let Copies::Parity { data, parity } = copies else { return None };
+    let pieces = usize::from(data + parity).min(zones.values().sum());
+    (parity.into()..).find(|limit| zones.values().map(|count| count.min(limit)).sum::<usize>() >= pieces)
+}
+
+/// The content with which a node is full if it has so many shards. `None` if it has none.
+pub(super) fn content_bytes(copies: Copies, node: &PlacedNode, shards: usize) -> Option<u64> {
+    node.space_bytes.saturating_mul((SHARDS * copies.data_pieces()) as u64).checked_div(shards as u64)
+}
+
+/// Assigns the shards to these nodes, which are sorted by id.
+pub fn plan(former: &Placement, copies: Copies, nodes: Vec<PlacedNode>) -> Placement {
     let mut table = Table::new(copies, &nodes);
     let positions: BTreeMap<u64, usize> = table.takers.iter().map(|at| (nodes[*at].id, *at)).collect();
     for (row, shard) in Shard::all().enumerate() {
-        for (slot, id) in former.assignees_of(shard).enumerate() {
+        for (slot, (id, form)) in former.forms_of(shard).enumerate() {
+            let slot = form.piece().map_or(slot, |piece| piece.position());
             let slot = if slot < table.width {
                 Some(slot)
             } else {
@@ -40,17 +96,24 @@ pub(super) fn plan(former: &Placement, copies: u32, nodes: Vec<PlacedNode>) -> P
             break;
         }
     }
-    let table = table.rows.into_iter().flatten().flatten().map(|node| node as u32).collect();
-    Placement { index: former.index, copies, nodes, table, is_gathering: false }
+    let places = table.rows.into_iter().flatten();
+    let vacant = copies.has_parity().then_some(VACANT);
+    Placement {
+        index: former.index,
+        copies: copies.survives().map_or(0, |spare| spare as u32 + 1),
+        nodes,
+        table: places.filter_map(|node| node.map(|node| node as u32).or(vacant)).collect(),
+        data_pieces: if copies.has_parity() { copies.data_pieces() as u32 } else { 0 },
+        may_have_pieces: former.may_have_pieces || copies.has_parity(),
+        ..Placement::default()
+    }
 }
 
-/// The capacity that [`plan`] would give, without making a table.
-pub(super) fn capacity_bytes(copies: u32, nodes: &[PlacedNode]) -> u64 {
+/// The capacity that [`plan`] would give, in bytes of content, without making a table. 0 for `all`.
+pub fn capacity_bytes(copies: Copies, nodes: &[PlacedNode]) -> u64 {
     let mut table = Table::new(copies, nodes);
     table.share_out(nodes);
-    let limit = |(node, quota): (&PlacedNode, usize)| {
-        node.space_bytes.saturating_mul(SHARDS as u64).checked_div(quota as u64)
-    };
+    let limit = |(node, quota)| content_bytes(copies, node, quota);
     nodes.iter().zip(table.quotas).filter_map(limit).min().unwrap_or(0)
 }
 
@@ -61,25 +124,29 @@ struct Table {
     width: usize,
     /// How many assignees of a shard may be in a zone that already has one.
     repeats: usize,
+    /// With parity, this rule holds instead: how many assignees of a shard may be in one zone.
+    zone_limit: Option<usize>,
     rows: Vec<Vec<Option<usize>>>,
     loads: Vec<usize>,
     quotas: Vec<usize>,
 }
 
 impl Table {
-    fn new(copies: u32, nodes: &[PlacedNode]) -> Self {
+    fn new(copies: Copies, nodes: &[PlacedNode]) -> Self {
         let takers: Vec<usize> = (0..nodes.len()).filter(|at| nodes[*at].takes_shards()).collect();
         let (mut first, mut zones) = (BTreeMap::new(), vec![0; nodes.len()]);
         for at in &takers {
             zones[*at] = *first.entry(nodes[*at].failure_zone()).or_insert(*at);
         }
-        let width = takers.len().min(copies as usize);
+        let machines = copies.machines().unwrap_or(0);
+        let width = if copies.has_parity() { machines } else { machines.min(takers.len()) };
         let (loads, quotas) = (vec![0; nodes.len()], vec![0; nodes.len()]);
         Table {
             takers,
             zones,
             width,
             repeats: width.saturating_sub(first.len()),
+            zone_limit: find_zone_limit(copies, &count_takers(nodes)),
             rows: vec![vec![None; width]; SHARDS],
             loads,
             quotas,
@@ -87,14 +154,14 @@ impl Table {
     }
 
     /// Gives one assignment after the other to the node that has the most space for each then (D'Hondt's method). A zone gets more than
-    /// one copy of everything only once all zones have one.
+    /// one copy of everything, or than its limit of pieces, only once all zones have that.
     fn share_out(&mut self, nodes: &[PlacedNode]) {
         let mut of_zones = vec![0; nodes.len()];
         for _ in 0..SHARDS * self.width {
             let merit = |node: &usize| {
                 let quota = self.quotas[*node];
                 (
-                    of_zones[self.zones[*node]] < SHARDS,
+                    of_zones[self.zones[*node]] < SHARDS * self.zone_limit.unwrap_or(1),
                     nodes[*node].space_bytes / (quota as u64 + 1),
                     self.loads[*node] > quota,
                 )
@@ -113,6 +180,10 @@ impl Table {
     fn allows(&self, row: usize, slot: usize, node: usize) -> bool {
         let row = &self.rows[row];
         let zone = |at: usize| if at == slot { Some(node) } else { row[at] }.map(|node| self.zones[node]);
+        if let Some(limit) = self.zone_limit {
+            let in_zone = (0..self.width).filter(|at| zone(*at) == Some(self.zones[node])).count();
+            return !row.contains(&Some(node)) && in_zone <= limit;
+        }
         let is_repeated =
             |at: &usize| zone(*at).is_some() && (0..*at).any(|earlier| zone(earlier) == zone(*at));
         !row.contains(&Some(node)) && (0..self.width).filter(is_repeated).count() <= self.repeats
@@ -219,106 +290,4 @@ fn scramble(row: usize, node: usize) -> u64 {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
-
-    use gossamer_proto::placement::for_uploads;
-
-    use super::*;
-
-    fn draw(seed: usize, what: usize, below: u64) -> u64 {
-        (scramble(what, seed + 1) >> 32) % below
-    }
-
-    fn equal(ids: impl IntoIterator<Item = u64>) -> Vec<PlacedNode> {
-        ids.into_iter().map(|id| PlacedNode { id, space_bytes: 1 << 40, ..PlacedNode::default() }).collect()
-    }
-
-    /// The most that fits if chunks could be divided at will, by bisection.
-    fn ideal_bytes(copies: u64, nodes: &[PlacedNode]) -> u64 {
-        let fits = |bytes: u64| {
-            let mut zones = BTreeMap::new();
-            for node in nodes {
-                *zones.entry(node.failure_zone()).or_insert(0) += node.space_bytes.min(bytes);
-            }
-            let once: u64 = zones.values().map(|space| bytes.min(*space)).sum();
-            once >= copies.min(zones.len() as u64) * bytes && zones.values().sum::<u64>() >= copies * bytes
-        };
-        (0..56).rev().fold(0, |bytes, bit| if fits(bytes | 1 << bit) { bytes | 1 << bit } else { bytes })
-    }
-
-    /// Each plan begins with that of the seed before, whose nodes, zones and copies are others.
-    #[test]
-    fn uneven_machines_fill_up_together() {
-        let mut former = Placement::default();
-        for seed in 0..40 {
-            let (copies, zones) = (2 + draw(seed, 0, 3), draw(seed, 1, 5));
-            let node = |id: u64| PlacedNode {
-                id,
-                space_bytes: (1 + draw(seed, 10 + id as usize, 32)) << 38,
-                zone: if zones == 0 {
-                    String::new()
-                } else {
-                    draw(seed, 100 + id as usize, zones).to_string()
-                },
-                duty: 0,
-            };
-            let nodes: Vec<_> = (0..copies + draw(seed, 2, 10)).map(node).collect();
-            let placed = plan(&former, copies as u32, nodes.clone());
-            assert!(placed.is_valid() && placed.table.len() == SHARDS * copies as usize, "seed {seed}");
-            assert_eq!(placed.capacity_bytes(), capacity_bytes(placed.copies, &nodes), "seed {seed}");
-            assert!(
-                for_uploads(placed.capacity_bytes()) * 10 >= ideal_bytes(copies, &nodes) * 9,
-                "seed {seed}"
-            );
-            let zones = nodes.iter().map(PlacedNode::failure_zone).collect::<BTreeSet<_>>().len();
-            for shard in Shard::all() {
-                let used: BTreeSet<_> = placed.assignees_of(shard).map(|node| placed.zone_of(node)).collect();
-                assert_eq!(used.len(), zones.min(copies as usize), "seed {seed}");
-            }
-            assert!(
-                plan(&placed, placed.copies, nodes) == placed,
-                "seed {seed}: shards move without a reason"
-            );
-            former = placed;
-        }
-    }
-
-    #[test]
-    fn a_machine_that_joins_or_leaves_moves_little_more_than_its_share() {
-        for seed in 0..8 {
-            let copies = 2 + seed as u32 % 3;
-            let mut ids: Vec<u64> = (0..u64::from(copies) + draw(seed, 0, 12)).collect();
-            let mut former = plan(&Placement::default(), copies, equal(ids.clone()));
-            for step in 1..12 {
-                if ids.len() > copies as usize && draw(seed, step, 2) == 0 {
-                    ids.remove(draw(seed, 100 + step, ids.len() as u64) as usize);
-                } else {
-                    ids.push(100 + step as u64);
-                }
-                let placed = plan(&former, copies, equal(ids.clone()));
-                let new = |shard| {
-                    placed
-                        .assignees_of(shard)
-                        .filter(|node| former.assignees_of(shard).all(|old| old != *node))
-                        .count()
-                };
-                let (moved, share) = (
-                    Shard::all().map(new).sum::<usize>(),
-                    placed.table.len() / ids.len().max(former.nodes.len()),
-                );
-                assert!(moved * 10 <= share * 12, "seed {seed}, step {step}: {moved} for a share of {share}");
-                former = placed;
-            }
-        }
-    }
-
-    #[test]
-    fn all_survivors_take_part_in_a_rebuild() {
-        let grown = (3..=9).fold(Placement::default(), |former, count| plan(&former, 3, equal(0..count)));
-        for lost in 0..9 {
-            let shards = Shard::all().filter(|shard| grown.assignees_of(*shard).any(|node| node == lost));
-            assert_eq!(shards.flat_map(|shard| grown.assignees_of(shard)).collect::<BTreeSet<_>>().len(), 9);
-        }
-    }
-}
+mod tests;
