@@ -7,7 +7,7 @@
 //! - [`log`]: vote and entries; [`position`]: the id of an entry
 //! - [`catalogue`]: the applied state: names, settings, members
 //! - [`changes`]: what every entry has changed, for watchers
-//! - [`extents`]: the chunks; [`disks`]: further disks for them
+//! - [`extents`]: the chunks; [`disks`]: further disks for them; [`parity`]: cuts chunks into pieces, and rebuilds them
 //! - [`kv`]: the ordered map in which catalogue and extents keep their rows
 //! - [`snapshot`]: the catalogue as one file
 //! - [`repair`]: gets missing chunks from other nodes; [`refill`]: copies chunks from the log that did not fit on the disk before
@@ -35,6 +35,7 @@ pub mod folder;
 pub mod kv;
 pub mod log;
 pub mod open;
+pub mod parity;
 pub mod position;
 pub mod refill;
 pub mod repair;

@@ -1,7 +1,8 @@
 //! Fetches missing chunks in the background. A chunk counts as missing until it is durable on this node, because voters are
 //! chosen by that count.
 //!
-//! Large chunks are stored in the order of their files, because a hard disk would otherwise seek for each of them at every read.
+//! Large chunks are stored in the order of their files, because a hard disk would otherwise seek for each of them at every read. A node
+//! that has to store a piece fetches the chunk, and cuts that.
 //!
 //! # Layout
 //! - [`order`]: the orders in which missing chunks are listed; [`backlog`]: which chunks go by which order
@@ -39,7 +40,7 @@ use self::order::{MissingChunks, Order, Walk};
 use self::pace::Pace;
 use self::sequence::{Sequence, Turn};
 use super::catalogue::Catalogue;
-use super::extents::{ChunkError, Chunks, Purpose, expand};
+use super::extents::{ChunkError, Chunks, Pieces, Purpose, expand};
 
 /// Number of groups fetched concurrently: while one is being transferred, others are checked, written and synced. They take
 /// at most 48 MiB of memory.
@@ -176,12 +177,7 @@ impl Repair {
         if fetched.is_empty() {
             return Ok(0);
         }
-        let store = move |chunks: &Chunks| {
-            chunks.put_fetched(&fetched)?;
-            fetched.iter().for_each(|(_, data)| chunks.index.health().fetched(data.len() as u64));
-            Ok::<Vec<Hash>, ChunkError>(fetched.into_iter().map(|(hash, _)| hash).collect())
-        };
-        let stored = self.blocking(store).await?;
+        let stored = self.blocking(move |chunks| store(chunks, fetched)).await?;
         drop(turn);
         self.settle(stored).await
     }
@@ -217,4 +213,22 @@ impl Repair {
         let chunks = Arc::clone(&self.chunks);
         self.world.blocking.run(move || call(&chunks)).await
     }
+}
+
+/// Stores each chunk in its wanted form, and returns their hashes.
+fn store(chunks: &Chunks, fetched: Vec<(Hash, Bytes)>) -> Result<Vec<Hash>, ChunkError> {
+    let hashes = fetched.iter().map(|(hash, _)| *hash).collect();
+    let mut whole = Vec::new();
+    for (hash, data) in fetched {
+        match chunks.index.wanted_piece(&hash)? {
+            Some(id) => {
+                Pieces(chunks).cut(hash, &data, id, Purpose::Repair)?;
+                chunks.index.health().fetched(data.len().div_ceil(id.data_pieces()) as u64);
+            }
+            None => whole.push((hash, data)),
+        }
+    }
+    chunks.put_fetched(&whole)?;
+    whole.iter().for_each(|(_, data)| chunks.index.health().fetched(data.len() as u64));
+    Ok(hashes)
 }

@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 
 use super::catalogue::Catalogue;
-use super::extents::{ChunkError, Chunks};
+use super::extents::{ChunkError, Chunks, Pieces};
 
 /// Number of chunks read in one blocking call: at most 16 MiB.
 const STEP_CHUNKS: usize = 16;
@@ -159,27 +159,35 @@ fn count(chunks: &Chunks) -> Result<u64, ChunkError> {
     loop {
         let page = chunks.index.referenced(after, PAGE_CHUNKS)?;
         for hash in &page {
-            total += u64::from(!chunks.index.is_elsewhere(hash)? || chunks.has(hash)?);
+            total += u64::from(is_checked_here(chunks, hash)?);
         }
         let Some(last) = page.last() else { return Ok(total) };
         after = Some(*last);
     }
 }
 
+fn is_checked_here(chunks: &Chunks, hash: &Hash) -> Result<bool, ChunkError> {
+    Ok(!chunks.index.is_unassigned(hash)? || !Pieces(chunks).forms(hash)?.is_empty())
+}
+
 fn step(chunks: &Chunks, after: Option<Hash>, mut tally: Tally) -> Result<(Tally, Option<Hash>), ChunkError> {
     let page = chunks.index.referenced(after, STEP_CHUNKS)?;
     for hash in &page {
-        let reason = match chunks.get_from_disk(hash) {
-            Ok(Some(data)) => {
-                tally.bytes += data.len() as u64;
-                None
+        if !is_checked_here(chunks, hash)? {
+            continue;
+        }
+        let mut reason = None;
+        for form in Pieces(chunks).forms(hash)?.iter() {
+            match chunks.get_from_disk(hash, form) {
+                Ok(data) => tally.bytes += data.map_or(0, |data| data.len() as u64),
+                Err(ChunkError::Corrupt(_)) => reason = Some("damaged on disk"),
+                Err(error) => return Err(error),
             }
-            Ok(None) if chunks.index.is_elsewhere(hash)? => continue,
-            // If the record was removed after the page was read, the chunk is not missing.
-            Ok(None) => chunks.is_missing(hash)?.then_some("missing"),
-            Err(ChunkError::Corrupt(_)) => Some("damaged on disk"),
-            Err(error) => return Err(error),
-        };
+        }
+        // If the record was removed after the page was read, the chunk is not missing.
+        if reason.is_none() && chunks.is_missing(hash)? && !chunks.index.is_moving(hash)? {
+            reason = Some("missing");
+        }
         tally.chunks += 1;
         if let Some(reason) = reason {
             tally.bad.push(BadChunk { hash: *hash, reason, file: String::new() });

@@ -50,6 +50,20 @@ pub enum KnownBug {
     DrainedWithoutPlacement,
     /// An arbiter that misses nothing counts as holding everything when the voters change.
     ArbiterCountedAsWhole,
+    /// A new chunk is sealed on K pieces, which no loss may touch.
+    SealedWithoutSparePiece,
+    /// An assignee drops its whole copy before it has its own piece.
+    DroppedBeforeOwnPiece,
+    /// A piece counts for its position although it belongs to another K.
+    PiecesOfTwoCodesMixed,
+    /// A node keeps its former position in a row that has shifted.
+    ShiftedRowUnnoticed,
+    /// A chunk that a record names is sealed again on fewer than K pieces.
+    DeduplicatedAgainstTornSet,
+    /// A whole copy is dropped for parity that matches its own checksum, but not the chunk.
+    WrongParityTrusted,
+    /// A node with any piece of a chunk counts as having its own.
+    AnyPieceCountsAsHealthy,
     /// The only voter commits an entry that its partner has not synced.
     CommittedWithoutPartner,
     /// The only voter stops waiting for its partner, although its log has no release.
@@ -80,7 +94,7 @@ pub enum KnownBug {
 
 impl KnownBug {
     /// Those that the simulation has to find. The others are listed in `testing/journeys/`.
-    pub const SIMULATED: [KnownBug; 27] = [
+    pub const SIMULATED: [KnownBug; 34] = [
         KnownBug::AcknowledgedBeforeSync,
         KnownBug::BarrierBeforeClaim,
         KnownBug::SealedUnderAnotherMembership,
@@ -103,6 +117,13 @@ impl KnownBug {
         KnownBug::FolderCountedTwice,
         KnownBug::DrainedWithoutPlacement,
         KnownBug::ArbiterCountedAsWhole,
+        KnownBug::SealedWithoutSparePiece,
+        KnownBug::DroppedBeforeOwnPiece,
+        KnownBug::PiecesOfTwoCodesMixed,
+        KnownBug::ShiftedRowUnnoticed,
+        KnownBug::DeduplicatedAgainstTornSet,
+        KnownBug::WrongParityTrusted,
+        KnownBug::AnyPieceCountsAsHealthy,
         KnownBug::CommittedWithoutPartner,
         KnownBug::ReleasedOnlyInMemory,
         KnownBug::SealedBeforePairing,

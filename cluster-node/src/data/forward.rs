@@ -1,5 +1,5 @@
 //! Forwards every chunk of an upload to every node, while no link carries much more than one copy. With `copies N`, a chunk goes
-//! only to its assignees. An arbiter gets none.
+//! only to its assignees. An arbiter gets none. With parity, only substitutes get whole chunks.
 //!
 //! The chunks of small files go directly to all other nodes. All uploads share one stream to each node for this, because a stream costs
 //! more than a chunk. Larger files go down a chain: a chunk is sent to one node together with the list of nodes that still lack it, and
@@ -263,15 +263,24 @@ impl Route {
         lack: Vec<u64>,
         memory: Arc<OwnedSemaphorePermit>,
     ) {
-        let slot = self.permits.clone().acquire_owned().await.expect("it is never closed");
+        let slot = self.take_turn().await;
         tokio::spawn(async move {
             self.pass(hash, &bytes, lack).await;
             drop((slot, memory));
         });
     }
 
+    /// Waits until fewer than [`FORWARDS`] chunks of the upload are on their way. The permit counts as one.
+    pub(super) async fn take_turn(&self) -> OwnedSemaphorePermit {
+        self.permits.clone().acquire_owned().await.expect("it is never closed")
+    }
+
+    pub(super) fn upload_id(&self) -> UploadId {
+        self.upload_id
+    }
+
     /// Forwards a chunk so that it reaches all nodes in `lack` that keep up.
-    async fn pass(&self, hash: Hash, bytes: &Bytes, mut lack: Vec<u64>) {
+    pub(super) async fn pass(&self, hash: Hash, bytes: &Bytes, mut lack: Vec<u64>) {
         // All other nodes lack the chunk only if it came from the client.
         let is_early = (lack.len() == self.others.len() || self.placement.is_spread())
             && self.passed.fetch_add(1, Ordering::Relaxed) < self.direct_chunks;
@@ -341,7 +350,7 @@ impl Route {
         let lacking = voters.iter().filter(|voter| lack.contains(voter)).count();
         let is_safe = match self.placement.copies as usize {
             0 => lacking * 2 < voters.len(),
-            copies => lack.len() * 2 < copies,
+            copies => lack.len() * 2 < copies && !self.placement.has_parity(),
         };
         if is_safe { FORWARD_QUEUE_BYTES } else { QUEUE_BYTES_BEFORE_MAJORITY }
     }

@@ -10,8 +10,8 @@ use super::Port;
 use super::http::Http;
 use super::refusal::Refusal;
 use super::ticket::{Grant, TicketError};
-use crate::fetch::Holders;
-use crate::storage::extents::{ChunkError, Chunks};
+use crate::fetch::{Holders, Reach};
+use crate::storage::extents::{ChunkError, Chunks, Pieces};
 
 /// Answers with one byte for each hash.
 pub(super) async fn handle(port: &Port, ticket: &str, http: &mut Http) -> Result<Bytes, Refusal> {
@@ -23,7 +23,9 @@ pub(super) async fn handle(port: &Port, ticket: &str, http: &mut Http) -> Result
 /// Checks that the ticket is one for an upload.
 pub(super) fn grant(port: &Port, ticket: &str) -> Result<Grant, TicketError> {
     match port.config.tickets.check_hex(ticket)? {
-        Grant::Read { .. } | Grant::Proxy { .. } | Grant::Watch { .. } => Err(TicketError::Other),
+        Grant::Read { .. } | Grant::Proxy { .. } | Grant::Forms | Grant::Watch { .. } => {
+            Err(TicketError::Other)
+        }
         grant => Ok(grant),
     }
 }
@@ -47,6 +49,8 @@ pub(crate) struct Held {
     here: BTreeSet<Hash>,
     /// Named, and assigned to other nodes. That does not prove that they have them.
     elsewhere: Vec<Hash>,
+    /// Not named, but their assignees may have pieces of them from an upload.
+    scattered: Vec<Hash>,
 }
 
 impl Held {
@@ -57,10 +61,20 @@ impl Held {
         may_know: impl Fn(&Hash) -> bool,
     ) -> Result<Held, ChunkError> {
         let known: Vec<Hash> = asked.iter().copied().filter(may_know).collect();
-        let mut held = Held { asked, here: known.iter().copied().collect(), elsewhere: Vec::new() };
+        let mut held = Held {
+            asked,
+            here: known.iter().copied().collect(),
+            elsewhere: Vec::new(),
+            scattered: Vec::new(),
+        };
         for missing in chunks.pin(&known)? {
-            if held.here.remove(&missing) && chunks.index.is_elsewhere(&missing)? {
+            if !held.here.remove(&missing) {
+                continue;
+            }
+            if chunks.index.is_elsewhere(&missing)? {
                 held.elsewhere.push(missing);
+            } else if Pieces(chunks).may_be_scattered(&missing)? {
+                held.scattered.push(missing);
             }
         }
         Ok(held)
@@ -69,7 +83,11 @@ impl Held {
     /// Returns one byte for each hash: 1 if the chunk need not be sent.
     pub(crate) async fn answer(mut self, holders: &Holders) -> Bytes {
         if !self.elsewhere.is_empty() {
-            self.here.extend(Box::pin(holders.pin(&self.elsewhere)).await);
+            self.here.extend(Box::pin(holders.pin(&self.elsewhere, Reach::Everybody)).await);
+        }
+        self.here.extend(self.scattered.extract_if(.., |hash| holders.in_flight.contains(hash)));
+        if !self.scattered.is_empty() {
+            self.here.extend(Box::pin(holders.pin(&self.scattered, Reach::Assignees)).await);
         }
         self.asked.iter().map(|hash| u8::from(self.here.contains(hash))).collect()
     }

@@ -4,13 +4,14 @@
 //! - `server`: connections, routes; `http`: requests; `slots`: shares the connection limit among sources; `refusal`: errors as answers
 //! - `have`, `receive`, `suspect`: what each route does; `frames`: chunks in the body of an upload
 //! - `calls`: the same requests from clients in this process
-//! - `forward`: sends the chunks of an upload on to the other nodes
+//! - `forward`: sends the chunks of an upload on to the other nodes; `scatter`: sends their pieces instead
+//! - `forms`: takes such pieces, and serves pieces to other nodes
 //! - `read`: sends chunks to readers, on the threads of `senders`; [`watch`]: sends changes to watchers
 //! - `proxy`: passes on chunks that only other nodes hold
 //! - [`ticket`]: permission to send or read chunks; `sent_chunks`: which client has sent which chunks
 //!
 //! # Invariants
-//! - No chunk is stored that does not match its hash.
+//! - No chunk is stored that does not match its hash, and no piece that does not match its checksum.
 //! - Chunks being received take at most half of [`RECEIVE_BYTES`], chunks being forwarded the other half. A chunk takes nothing until its
 //!   bytes begin to arrive, and those that are arriving from one source take at most three quarters of their half.
 //! - The kernel sends chunks to readers without a copy in this process. Chunks that are encrypted or small, or that the kernel cannot send,
@@ -23,6 +24,7 @@
 //! - A stored chunk is not necessarily on disk: the seal syncs it.
 
 mod calls;
+mod forms;
 mod forward;
 mod frames;
 #[doc(hidden)]
@@ -33,6 +35,7 @@ mod proxy;
 mod read;
 mod receive;
 mod refusal;
+mod scatter;
 mod senders;
 mod sent_chunks;
 mod server;
@@ -94,7 +97,7 @@ pub struct Config {
     pub succession: Option<crate::lead::succession::Succession>,
 }
 
-/// Serves reads, watchers and `POST /have`, `/upload` and `/suspect` until shutdown. Requests in progress then get
+/// Serves reads, watchers and `POST /have`, `/upload`, `/piece` and `/suspect` until shutdown. Requests in progress then get
 /// [`STOP`](gossamer_proto::limits::STOP) to finish. While this runs, the feed of changes also wakes its watchers within this process.
 pub async fn run(bound: Bound, config: Config, shutdown: CancellationToken) {
     let forwards = Forwards::new(&config);
@@ -102,7 +105,15 @@ pub async fn run(bound: Bound, config: Config, shutdown: CancellationToken) {
     let (watchers, changes) =
         (Watchers::new(WATCHERS, WATCHERS_OF_ONE, &config.world.alerts), config.changes.clone());
     let senders = Senders::new(config.world.blocking);
-    let port = Arc::new(Port { config, forwards, room, senders, proxy: proxy::Proxy::new(), watchers });
+    let port = Arc::new(Port {
+        config,
+        forwards,
+        assignees: Default::default(),
+        room,
+        senders,
+        proxy: proxy::Proxy::new(),
+        watchers,
+    });
     let calls: Arc<dyn DataPort> =
         Arc::new(Calls::new(port.clone(), bound.trust().clone(), shutdown.clone()));
     port.config.local_port.offer(&calls);
@@ -116,6 +127,7 @@ pub async fn run(bound: Bound, config: Config, shutdown: CancellationToken) {
 struct Port {
     config: Config,
     forwards: Forwards,
+    assignees: scatter::Assignees,
     /// Permits for the bytes of chunks that are arriving or being stored.
     room: Arc<Semaphore>,
     senders: Senders,

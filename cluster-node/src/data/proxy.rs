@@ -14,7 +14,7 @@ use super::Port;
 use super::refusal::Refusal;
 use crate::storage::extents::Chunks;
 
-/// Number of chunks in memory, for all readers together.
+/// Number of chunks in memory, for all readers together. One that is put together from pieces counts twice.
 const MAX_CHUNKS: usize = 2 * RECEIVE_BYTES / CHUNK_BYTES;
 
 pub(super) struct Proxy {
@@ -26,6 +26,8 @@ pub(super) struct Proxy {
 /// The chunks of a part, in order.
 pub(super) struct Proxied<'a> {
     pub(super) chunks: Vec<Bytes>,
+    /// Whether all were compared with their hashes.
+    pub(super) are_checked: bool,
     _memory: SemaphorePermit<'a>,
 }
 
@@ -37,15 +39,18 @@ impl Proxy {
 
 /// Returns all of the chunks, from this node's disk or from others.
 pub(super) async fn gather<'a>(port: &'a Port, hashes: &[Hash]) -> Result<Proxied<'a>, Refusal> {
-    let Ok(Ok(_memory)) = timeout(STALL, port.proxy.memory.acquire_many(hashes.len() as u32)).await else {
+    let may_decode = port.config.catalogue.placement().may_have_pieces;
+    let permits = (hashes.len() * if may_decode { 2 } else { 1 }) as u32;
+    let Ok(Ok(_memory)) = timeout(STALL, port.proxy.memory.acquire_many(permits)).await else {
         return Err(Refusal::Late);
     };
     let (wanted, holders) = (hashes.to_vec(), port.config.holders.clone());
-    // What cannot be read here comes from others, too.
+    // What cannot be read here comes from others, too. A search for pieces begins on this disk anyway.
     let read = move |chunks: &Chunks| {
         wanted.into_iter().filter_map(|hash| Some((hash, chunks.get(&hash).ok()??))).collect()
     };
-    let mut found: BTreeMap<Hash, Bytes> = port.chunks(read).await;
+    let mut found: BTreeMap<Hash, Bytes> = if may_decode { BTreeMap::new() } else { port.chunks(read).await };
+    let are_checked = found.is_empty();
     let absent: Vec<Hash> = hashes.iter().copied().filter(|hash| !found.contains_key(hash)).collect();
     let fetching = port.proxy.runtime.spawn(async move { holders.fetch(&absent).await });
     found.extend(AbortOnDropHandle::new(fetching).await.unwrap_or_default());
@@ -53,5 +58,5 @@ pub(super) async fn gather<'a>(port: &'a Port, hashes: &[Hash]) -> Result<Proxie
         .iter()
         .map(|hash| found.get(hash).cloned().ok_or(Refusal::Gone(*hash)))
         .collect::<Result<_, _>>()?;
-    Ok(Proxied { chunks, _memory })
+    Ok(Proxied { chunks, are_checked, _memory })
 }

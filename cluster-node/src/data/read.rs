@@ -14,6 +14,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::time::sleep;
 
 use super::Port;
+use super::forms::{self, Stored};
 use super::proxy::{self, Proxied};
 use super::refusal::Refusal;
 use super::senders::Served;
@@ -89,6 +90,7 @@ async fn reply(
     match find(port, question, blocking).await {
         Ok(Found::Here(found)) => answer(port, stream, found, blocking).await?,
         Ok(Found::Elsewhere(proxied)) => pass_on(port, stream, &proxied).await?,
+        Ok(Found::Forms(found)) => send_forms(port, stream, found, blocking).await?,
         Err(refusal) => {
             tracing::debug!(%refusal, "refused");
             within_stall(stream.write_all(&refusal.into_answer())).await?;
@@ -102,10 +104,14 @@ async fn reply(
 enum Found<'a> {
     Here(Vec<(Hash, Payload)>),
     Elsewhere(Proxied<'a>),
+    Forms(Vec<(Hash, Stored)>),
 }
 
 /// Finds all chunks that were asked for.
 async fn find(port: &Port, question: Question, blocking: Blocking) -> Result<Found<'_>, Refusal> {
+    if forms::is_for_forms(&question) {
+        return forms::find(port, question, blocking).await.map(Found::Forms);
+    }
     let ((grant, hashes), chunks) = (wanted(port, question)?, port.config.chunks.clone());
     let find = move || (hashes.iter().map(|hash| find_one(&chunks, *hash)).collect::<Result<_, _>>(), hashes);
     match (blocking.run(find).await, grant) {
@@ -136,12 +142,16 @@ pub(super) async fn first(port: &Port, question: Question) -> Result<(Hash, Byte
         let (_, payload) = find_one(chunks, hash)?;
         payload.read(&hash).map_err(|error| unreadable(chunks, hash, ChunkError::Io(error)))
     };
-    let (found, bytes) = match (port.chunks(read).await, grant) {
-        (Err(_), Grant::Proxy { .. }) => {
-            let bytes = Box::pin(proxy::gather(port, &[hash])).await?.chunks.remove(0);
-            (Hash::of(&bytes), bytes)
+    let is_proxy = matches!(grant, Grant::Proxy { .. });
+    let is_in_pieces = is_proxy && port.config.catalogue.placement().has_parity();
+    let here = if is_in_pieces { Err(Refusal::Gone(hash)) } else { port.chunks(read).await };
+    let (found, bytes) = match here {
+        Err(_) if is_proxy => {
+            let mut proxied = Box::pin(proxy::gather(port, &[hash])).await?;
+            let bytes = proxied.chunks.remove(0);
+            (if proxied.are_checked { hash } else { Hash::of(&bytes) }, bytes)
         }
-        (chunk, _) => chunk?,
+        chunk => chunk?,
     };
     port.config.peers.count_sent(bytes.len());
     Ok((found, bytes))
@@ -198,15 +208,41 @@ async fn answer(
             _ => send_together(port, stream, piece, bytes, blocking).await,
         };
         if let Err((hash, error)) = sent {
-            if is_damage(&error) {
-                let chunks = port.config.chunks.clone();
-                let suspected = blocking.run(move || chunks.suspect(&hash)).await;
-                tracing::warn!(%hash, %error, ?suspected, "a chunk cannot be read");
-            }
-            return Err(error);
+            return Err(check_if_damaged(port, hash, error, blocking).await);
         }
     }
     Ok(())
+}
+
+async fn send_forms(
+    port: &Port,
+    stream: &mut Stream,
+    found: Vec<(Hash, Stored)>,
+    blocking: Blocking,
+) -> io::Result<()> {
+    let lengths: Vec<u32> = found.iter().map(|(_, stored)| stored.length()).collect();
+    within_stall(stream.write_all(&read::heading(&lengths))).await?;
+    for (hash, stored) in found {
+        match stored {
+            Stored::Others(forms) => within_stall(stream.write_u32_le(forms.encode())).await?,
+            Stored::Wanted(payload) => {
+                if let Err(error) = send(port, stream, &payload, blocking).await {
+                    return Err(check_if_damaged(port, hash, error, blocking).await);
+                }
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Has a chunk repaired if the error with which it was sent is one of its disk. Returns that error.
+async fn check_if_damaged(port: &Port, hash: Hash, error: io::Error, blocking: Blocking) -> io::Error {
+    if is_damage(&error) {
+        let chunks = port.config.chunks.clone();
+        let suspected = blocking.run(move || chunks.suspect(&hash)).await;
+        tracing::warn!(%hash, %error, ?suspected, "a chunk cannot be read");
+    }
+    error
 }
 
 /// Sends small chunks together. An error names the chunk that could not be read; if the connection failed, it names any chunk.

@@ -8,7 +8,9 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::STORES;
+use gossamer_proto::placement::Copies;
 use gossamer_proto::transport::local_port::HashedChunk;
+use gossamer_proto::v1::Placement;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::Port;
@@ -16,6 +18,7 @@ use super::forward::{Route, SHARED_STREAM_ID};
 use super::frames::{Frames, HEADER_BYTES, Header};
 use super::http::Http;
 use super::refusal::Refusal;
+use super::scatter::Scatter;
 use super::sent_chunks::ChunkSender;
 use super::slots::Slot;
 use super::ticket::{Grant, TicketError};
@@ -39,7 +42,7 @@ pub(super) async fn handle(
         // All small files share this id, so it does not tell which upload has sent a chunk.
         Grant::Receive { upload_id: SHARED_STREAM_ID } => (SHARED_STREAM_ID, None, None),
         Grant::Receive { upload_id } => (upload_id, None, Some(ChunkSender::Upload(upload_id))),
-        Grant::Read { .. } | Grant::Proxy { .. } | Grant::Watch { .. } => {
+        Grant::Read { .. } | Grant::Proxy { .. } | Grant::Forms | Grant::Watch { .. } => {
             return Err(TicketError::Other.into());
         }
     };
@@ -50,7 +53,7 @@ pub(super) async fn handle(
 
 /// Forwards and stores a chunk that a client in this process has hashed.
 pub(super) async fn hashed(
-    port: &Port,
+    port: &Arc<Port>,
     ticket: &str,
     chunk: HashedChunk,
     window_bytes: u64,
@@ -59,15 +62,27 @@ pub(super) async fn hashed(
     let (upload_id, sender) = match grant {
         Grant::Upload { upload_id } => (upload_id, None),
         Grant::Bring { upload_id, key } => (upload_id, Some(ChunkSender::Key(key))),
-        Grant::Receive { .. } | Grant::Read { .. } | Grant::Proxy { .. } | Grant::Watch { .. } => {
+        Grant::Receive { .. }
+        | Grant::Read { .. }
+        | Grant::Proxy { .. }
+        | Grant::Forms
+        | Grant::Watch { .. } => {
             return Err(TicketError::Other.into());
         }
     };
     let (hash, length) = (chunk.hash(), chunk.bytes().len());
-    let room =
-        Arc::new(port.room.clone().acquire_many_owned(cost(length)).await.expect("it is never closed"));
+    let placement = port.config.catalogue.placement();
+    let cost = cost(length + count_parity_bytes(&placement, length));
+    let room = Arc::new(port.room.clone().acquire_many_owned(cost).await.expect("it is never closed"));
     port.config.peers.count_received(length);
     let route = port.forwards.route(upload_id, None, window_bytes);
+    if placement.has_parity() {
+        // A copy, because the client needs its memory for the next chunk while the pieces of this one travel.
+        let copy = move || Ok(Bytes::copy_from_slice(chunk.bytes()));
+        Box::pin(Scatter { port: port.clone(), route, placement, hash, purpose, room }.begin(copy)).await?;
+        note_stored(port, hash, sender);
+        return Ok(());
+    }
     let onward = route.targets_of(&hash);
     if !onward.is_empty() {
         // A copy, because the client needs its memory for the next chunk while this one waits for a slow node.
@@ -84,8 +99,16 @@ pub(super) async fn hashed(
 }
 
 /// The memory that is charged for a chunk of this length.
-fn cost(length: usize) -> u32 {
+pub(super) fn cost(length: usize) -> u32 {
     (length + HEADER_BYTES + OVERHEAD_BYTES) as u32
+}
+
+/// The memory that the parity of a chunk takes. Its data pieces share that of the chunk.
+fn count_parity_bytes(placement: &Placement, length: usize) -> usize {
+    match placement.scheme() {
+        Copies::Parity { data, parity } => length.div_ceil(data.into()) * usize::from(parity),
+        Copies::All | Copies::Whole(_) => 0,
+    }
 }
 
 /// Takes one chunk after the other. A few are being stored while the next one arrives.
@@ -106,7 +129,9 @@ async fn take(
             port.config.chunks.arriving.note();
         }
         frames.wait_for_bytes().await?;
-        let cost = cost(header.length);
+        let placement = port.config.catalogue.placement();
+        let cost =
+            cost(header.length + if of_client { count_parity_bytes(&placement, header.length) } else { 0 });
         let arriving = slot.arriving().acquire_many(cost).await.expect("it is never closed");
         // All memory for a chunk is reserved in one step. If many chunks had a part of their memory and waited for the rest, none could be
         // finished.
@@ -120,6 +145,19 @@ async fn take(
         if !of_client && port.config.chunks.index.bulk_room().takes_bulk(bytes.len() as u64, 0).is_err() {
             // The seal finds a substitute. The next node checks the bytes itself.
             route.clone().begin_pass(header.hash, bytes, header.onward, Arc::new(room)).await;
+            continue;
+        }
+        if of_client && placement.has_parity() {
+            let room = Arc::new(room);
+            let chunk = Scatter {
+                port: port.clone(),
+                route: route.clone(),
+                placement,
+                hash: header.hash,
+                purpose,
+                room,
+            };
+            stores.push(tokio::spawn(scatter(chunk, bytes, sender)));
             continue;
         }
         stores.push(tokio::spawn(store(port.clone(), route.clone(), (header, sender), bytes, purpose, room)));
@@ -168,6 +206,17 @@ async fn store(
     };
     let ((), stored) = tokio::join!(pass, put);
     stored?;
+    note_stored(&port, hash, sender);
+    Ok(())
+}
+
+/// Checks one chunk, and starts to send its pieces.
+async fn scatter(chunk: Scatter, bytes: Bytes, sender: Option<ChunkSender>) -> Result<(), Refusal> {
+    let port = chunk.port.clone();
+    let hash = chunk.hash;
+    chunk
+        .begin(move || if Hash::of(&bytes) == hash { Ok(bytes) } else { Err(Refusal::Mismatch(hash)) })
+        .await?;
     note_stored(&port, hash, sender);
     Ok(())
 }

@@ -8,13 +8,13 @@ use hyper::StatusCode;
 
 use super::frames::FrameError;
 use super::ticket::TicketError;
-use crate::storage::extents::ChunkError;
+use crate::storage::extents::{BulkRefusal, ChunkError};
 
 /// Why a request is refused.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Refusal {
     /// The route does not exist.
-    #[error("the data port knows POST /have, /upload and /suspect")]
+    #[error("the data port knows POST /have, /upload, /piece and /suspect")]
     Route,
     /// The ticket does not permit the request.
     #[error(transparent)]
@@ -46,6 +46,9 @@ pub(super) enum Refusal {
     /// A call has taken as long as a connection may be silent.
     #[error("nothing moved for {STALL:?}")]
     Late,
+    /// The node takes no more pieces.
+    #[error(transparent)]
+    Bulk(#[from] BulkRefusal),
     /// The disk or the index failed.
     #[error(transparent)]
     Chunks(#[from] ChunkError),
@@ -66,6 +69,7 @@ impl Refusal {
             // Clients try again after this status, and give up after the next.
             Refusal::Chunks(ChunkError::Freeing { .. }) => StatusCode::SERVICE_UNAVAILABLE,
             Refusal::Chunks(error) if error.is_lack_of_room() => StatusCode::INSUFFICIENT_STORAGE,
+            Refusal::Bulk(_) => StatusCode::INSUFFICIENT_STORAGE,
             Refusal::Chunks(_) => StatusCode::INTERNAL_SERVER_ERROR,
         }
     }

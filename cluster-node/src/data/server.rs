@@ -18,7 +18,7 @@ use tokio_util::task::TaskTracker;
 use super::http::{Head, Http};
 use super::refusal::Refusal;
 use super::slots::{Slot, Slots};
-use super::{Port, have, read, receive, suspect, watch};
+use super::{Port, forms, have, read, receive, suspect, watch};
 
 /// Accepts connections until shutdown, then waits a while for requests in progress.
 pub(super) async fn serve(bound: Bound, port: Arc<Port>, shutdown: CancellationToken) {
@@ -124,6 +124,7 @@ async fn route(
     match (&*head.method, &*head.path) {
         ("POST", "/have") => have::handle(port, &head.ticket, http).await,
         ("POST", "/upload") => receive::handle(port, from, slot, &head.ticket, http).await,
+        ("POST", "/piece") => forms::take_piece(port, slot, &head.ticket, http).await,
         ("POST", "/suspect") => suspect::handle(port, &head.ticket, http).await,
         _ => Err(Refusal::Route),
     }

@@ -46,6 +46,8 @@ pub enum Grant {
         /// BLAKE3 of the concatenated hashes.
         list: Hash,
     },
+    /// Read any form of any chunk, and send pieces. Only nodes get this.
+    Forms,
     /// Follow the changes of files with this prefix.
     Watch {
         /// BLAKE3 of the prefix.
@@ -80,9 +82,12 @@ const READ_KIND: u8 = 3;
 const BRING_KIND: u8 = 4;
 const WATCH_KIND: u8 = 5;
 const PROXY_KIND: u8 = 6;
+const FORMS_KIND: u8 = 7;
 /// Length of the signed part: kind, subject (padded with zeros), expiry.
 const SIGNED_BYTES: usize = 1 + 32 + 8;
 const MAC_BYTES: usize = 32;
+/// Length of every ticket.
+pub(super) const TICKET_BYTES: usize = SIGNED_BYTES + MAC_BYTES;
 /// Set in the kind of a ticket for an upload whose room is reserved.
 const RESERVED_BIT: u8 = 0x80;
 
@@ -124,13 +129,14 @@ impl Tickets {
                 subject = *list.as_bytes();
                 PROXY_KIND
             }
+            Grant::Forms => FORMS_KIND,
             Grant::Watch { prefix } => {
                 subject = *prefix.as_bytes();
                 WATCH_KIND
             }
         };
         let expiry = self.start.elapsed() + TICKET;
-        let mut ticket = BytesMut::with_capacity(SIGNED_BYTES + MAC_BYTES);
+        let mut ticket = BytesMut::with_capacity(TICKET_BYTES);
         ticket.put_u8(if purpose == Purpose::Reserved { kind | RESERVED_BIT } else { kind });
         ticket.put_slice(&subject);
         ticket.put_u64(expiry.as_millis() as u64);
@@ -159,6 +165,7 @@ impl Tickets {
             RECEIVE_KIND => Ok(Grant::Receive { upload_id }),
             READ_KIND => Ok(Grant::Read { list: Hash::from(*subject) }),
             PROXY_KIND => Ok(Grant::Proxy { list: Hash::from(*subject) }),
+            FORMS_KIND => Ok(Grant::Forms),
             WATCH_KIND => Ok(Grant::Watch { prefix: Hash::from(*subject) }),
             BRING_KIND => {
                 let key = subject[16..].first_chunk().ok_or(TicketError::Forged)?;
@@ -208,6 +215,7 @@ mod tests {
             Grant::Bring { upload_id: [7; 16], key: 1 << 40 },
             Grant::Receive { upload_id: [8; 16] },
             Grant::Read { list: Hash::of(b"list") },
+            Grant::Forms,
             Grant::Watch { prefix: Hash::of(b"list") },
         ] {
             let ticket = ours.issue(&grant);

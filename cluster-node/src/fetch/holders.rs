@@ -1,5 +1,6 @@
 //! Finds and fetches chunks that only some nodes hold. Each is looked for on its assignees, and then on all other nodes, because it may
-//! not have moved yet. Far replicas are not asked, because readers and writers wait here.
+//! not have moved yet. Far replicas are not asked, because readers and writers wait here. Once a cluster has had parity, chunks are
+//! put together from whatever forms they have.
 //!
 //! # What it does not guarantee
 //! - A chunk that moves during a search may not be found. Callers try again.
@@ -11,19 +12,27 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::join_all;
 use gossamer_proto::hash::Hash;
-use gossamer_proto::limits::{CONNECT, HAVE_HASHES};
+use gossamer_proto::limits::{CONNECT, HAVE_HASHES, PART_CHUNKS};
 use gossamer_proto::placement::Shard;
 use gossamer_proto::transport::channel::Channels;
 use gossamer_proto::v1::Serving;
+use gossamer_world::Blocking;
+use gossamer_world::network::BoxFuture;
+use parking_lot::Mutex;
 use tokio::time::timeout;
 
+use super::forms::{Assembler, InFlight, Ports, Reach, pin_readable};
 use super::holder::{FetchError, Keeping, Offer, fetch, offer};
 use super::nodes::turns::Turns;
 use crate::net::peers::Peers;
 use crate::storage::catalogue::Catalogue;
+use crate::storage::extents::Chunks;
+use crate::storage::repair::Source;
 
 /// How long a reader waits for the ticket of one node. It can do without.
 const TICKET_TIMEOUT: Duration = Duration::from_millis(200);
+/// How many chunks are remembered that could not be put together.
+const MAX_UNFOUND: usize = 4096;
 
 /// The other nodes, as a source of chunks.
 pub struct Holders {
@@ -32,6 +41,17 @@ pub struct Holders {
     peers: Peers,
     catalogue: Arc<Catalogue>,
     turns: Turns,
+    assembler: Assembler,
+    /// The chunks that the last attempt could not put together.
+    unfound: Mutex<BTreeSet<Hash>>,
+    /// The chunks whose pieces this node is sending to their assignees.
+    pub(crate) in_flight: InFlight,
+}
+
+impl Source for Holders {
+    fn fetch(&self, hashes: Vec<Hash>) -> BoxFuture<'_, Vec<(Hash, Bytes)>> {
+        Box::pin(async move { Holders::fetch(self, &hashes).await })
+    }
 }
 
 /// For each chunk that has not been found, the nodes that have yet to be asked, the next one last.
@@ -60,9 +80,36 @@ impl Search {
 }
 
 impl Holders {
-    /// The nodes other than `node`.
-    pub fn new(node: u64, channels: Channels, peers: Peers, catalogue: Arc<Catalogue>) -> Arc<Self> {
-        Arc::new(Holders { node, channels, peers, catalogue, turns: Turns::default() })
+    /// The nodes other than `node`, whose own pieces are in `chunks`.
+    pub fn new(
+        node: u64,
+        channels: Channels,
+        peers: Peers,
+        catalogue: Arc<Catalogue>,
+        chunks: Arc<Chunks>,
+        blocking: Blocking,
+    ) -> Arc<Self> {
+        let assembler =
+            Assembler { node, chunks, blocking, ports: Ports::new(channels.clone(), peers.clone()) };
+        Arc::new(Holders {
+            node,
+            channels,
+            peers,
+            catalogue,
+            turns: Turns::default(),
+            assembler,
+            unfound: Mutex::default(),
+            in_flight: InFlight::default(),
+        })
+    }
+
+    pub(crate) fn ports(&self) -> &Arc<Ports> {
+        &self.assembler.ports
+    }
+
+    /// Whether the last attempt to put this chunk together has failed.
+    pub(crate) fn has_missed(&self, hash: &Hash) -> bool {
+        self.unfound.lock().contains(hash)
     }
 
     /// Whether some nodes are meant to lack chunks.
@@ -72,6 +119,29 @@ impl Holders {
 
     /// Returns those of the chunks that some node has, checked and in any order. Takes as many as [`fetch`] does, and stores nothing.
     pub async fn fetch(&self, hashes: &[Hash]) -> Vec<(Hash, Bytes)> {
+        let placement = self.catalogue.placement();
+        if !placement.may_have_pieces {
+            return self.fetch_whole(hashes).await;
+        }
+        // So many are small, and hardly any of those is bulk.
+        let mut found = if hashes.len() > PART_CHUNKS { self.fetch_whole(hashes).await } else { Vec::new() };
+        let whole: BTreeSet<Hash> = found.iter().map(|(hash, _)| *hash).collect();
+        let rest: Vec<Hash> = hashes.iter().copied().filter(|hash| !whole.contains(hash)).collect();
+        for group in rest.chunks(PART_CHUNKS) {
+            found.extend(Box::pin(self.assembler.fetch(&placement, &self.list_others(), group)).await);
+        }
+        let mut unfound = self.unfound.lock();
+        if unfound.len() >= MAX_UNFOUND {
+            unfound.clear();
+        }
+        unfound.extend(rest);
+        for (hash, _) in &found {
+            unfound.remove(hash);
+        }
+        found
+    }
+
+    async fn fetch_whole(&self, hashes: &[Hash]) -> Vec<(Hash, Bytes)> {
         let (mut search, mut found) = (self.search(hashes), Vec::new());
         while let Some(round) = search.next_round() {
             let asked = round.into_iter().map(|(node, hashes)| async move {
@@ -89,10 +159,18 @@ impl Holders {
         found
     }
 
-    /// Has each chunk pinned on one node. Returns those for which that succeeded.
-    pub(crate) async fn pin(&self, hashes: &[Hash]) -> BTreeSet<Hash> {
+    /// Has each chunk pinned on one node, or its pieces on theirs. Returns those for which that succeeded. `reach` matters only for pieces.
+    pub(crate) async fn pin(&self, hashes: &[Hash], reach: Reach) -> BTreeSet<Hash> {
+        let placement = self.catalogue.placement();
         let mut pinned = BTreeSet::new();
         for some in hashes.chunks(HAVE_HASHES) {
+            if placement.may_have_pieces {
+                pinned.extend(
+                    Box::pin(pin_readable(&self.assembler, &placement, &self.list_others(), some, reach))
+                        .await,
+                );
+                continue;
+            }
             pinned.extend(
                 self.offers(some, Keeping::Pinned, CONNECT)
                     .await
@@ -142,11 +220,16 @@ impl Holders {
         offers
     }
 
-    fn search(&self, hashes: &[Hash]) -> Search {
+    fn list_others(&self) -> Vec<u64> {
         let mut nodes: Vec<u64> = self.peers.all().into_iter().map(|(node, _)| node).collect();
         nodes.retain(|node| {
             *node != self.node && !self.catalogue.has_removed(*node) && !self.catalogue.is_far(*node)
         });
+        nodes
+    }
+
+    fn search(&self, hashes: &[Hash]) -> Search {
+        let mut nodes = self.list_others();
         self.turns.sort(&mut nodes);
         let avoided: Vec<u64> = nodes.iter().copied().filter(|node| self.turns.avoids(*node)).collect();
         let placement = self.catalogue.placement();

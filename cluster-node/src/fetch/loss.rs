@@ -1,7 +1,8 @@
 //! Decides whether chunks are lost (ADR 128). Reads, mirrors, backups and `verify` all get their answer here.
 //!
 //! # Invariants
-//! - A chunk is lost only if every member has just said twice that it lacks it. A silent member may have the last copy, and so may a
+//! - A chunk is lost only if every member has just said twice that it lacks it, and their pieces are too few.
+//!   A silent member may have the last copy, and so may a
 //!   listed chunk disk that is not in use. Only a listing may skip those, to tell what cannot be read at present.
 //! - Far replicas are asked last, and only for what would otherwise be lost. So an absent one delays no other answer.
 //! - No verdict is remembered, because the content may be stored again at any time.
@@ -9,13 +10,14 @@
 //! # What it does not guarantee
 //! - Damage counts only once a read, the scrub or `verify` has found it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{HAVE_HASHES, RPC};
+use gossamer_proto::placement::Forms;
 use gossamer_proto::report::disk::{is_out, use_name};
 use gossamer_proto::v1::{Absence, Code, DiskReport, DiskUse, Failure, StateRequest};
 use gossamer_world::Blocking;
@@ -27,7 +29,7 @@ use crate::raft;
 use crate::storage::catalogue::Catalogue;
 use crate::storage::catalogue::nodes::Nodes;
 use crate::storage::disks::Disks;
-use crate::storage::extents::Chunks;
+use crate::storage::extents::{Chunks, Pieces};
 use crate::storage::kv::backend::BackendError;
 
 /// How silent members, and disks that are out of use, are treated.
@@ -100,6 +102,12 @@ pub(crate) enum Undecided {
     Catalogue(#[from] BackendError),
 }
 
+/// Returns those of the chunks that a record names and this node lacks, each with the pieces that it has. Blocks.
+pub(crate) fn list_lacking(chunks: &Chunks, hashes: &[Hash]) -> Result<Vec<(Hash, Forms)>, BackendError> {
+    let with_pieces = |hash| Ok((hash, Pieces(chunks).indexed_forms(&hash)?));
+    chunks.lacking(hashes)?.into_iter().map(with_pieces).collect()
+}
+
 /// Asks all members, this node included, for chunks.
 pub struct Inquiry {
     pub(crate) raft: raft::Handle,
@@ -150,7 +158,10 @@ impl Inquiry {
         }
         let mut doubt = self.find_unused_disk(self.raft.id(), &self.disks.reports());
         let chunks = self.chunks.clone();
-        let asked = &self.blocking.run(move || chunks.lacking(&hashes)).await?;
+        let own = self.blocking.run(move || list_lacking(&chunks, &hashes)).await?;
+        let asked: &Vec<Hash> =
+            &own.iter().filter(|(_, forms)| !forms.are_readable()).map(|(hash, _)| *hash).collect();
+        let mut pieces: BTreeMap<Hash, Forms> = own.into_iter().collect();
         let mut nowhere = asked.clone();
         let mut silent = self.list_others().await?;
         let skipped =
@@ -162,7 +173,8 @@ impl Inquiry {
             && let Some((node, answer)) = answers.next().await
         {
             let Some((lacking, report)) = answer else { continue };
-            nowhere.retain(|hash| lacking.contains(hash));
+            lacking.iter().for_each(|(hash, forms)| *pieces.entry(*hash).or_default() |= *forms);
+            nowhere.retain(|hash| lacking.contains_key(hash) && !pieces[hash].are_readable());
             doubt = doubt.or_else(|| self.find_unused_disk(node, &report.chunk_disks));
             silent.remove(&node);
             // A folder that has come back under a new id answers for its former ones.

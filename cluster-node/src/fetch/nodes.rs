@@ -12,6 +12,7 @@ use gossamer_world::network::BoxFuture;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
+use super::Holders;
 use super::holder::{FetchError, FetchOutcome, fetch};
 use crate::context::NodeContext;
 use crate::storage::repair::Source;
@@ -76,8 +77,9 @@ impl Source for RepairSource {
     fn fetch(&self, hashes: Vec<Hash>) -> BoxFuture<'_, Vec<(Hash, Bytes)>> {
         Box::pin(async move {
             let parent = self.node.tree.upstream();
-            let (mut found, nodes) = match self.node.holders.are_spread() {
-                true => (self.node.holders.fetch(&hashes).await, self.list_far()),
+            let holders = &*self.node.holders;
+            let (mut found, nodes) = match holders.are_spread() {
+                true => (Holders::fetch(holders, &hashes).await, self.list_far()),
                 false => (Vec::new(), self.order(parent)),
             };
             let mut wanted: BTreeSet<Hash> = hashes.iter().copied().collect();
@@ -98,6 +100,11 @@ impl Source for RepairSource {
                     wanted.remove(hash);
                 });
                 found.extend(chunks);
+            }
+            if !wanted.is_empty() && !holders.are_spread() && self.node.catalogue.placement().may_have_pieces
+            {
+                // Back at `all`, pieces stay until every voter has their chunk.
+                found.extend(Holders::fetch(holders, &Vec::from_iter(wanted)).await);
             }
             found
         })

@@ -6,11 +6,13 @@ use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{PART_CHUNKS, SEAL_FETCHES};
+use gossamer_proto::placement::{Form, Shard};
+use gossamer_proto::v1::Placement;
 use tokio::sync::Semaphore;
 
 use super::holder::fetch;
 use crate::context::NodeContext;
-use crate::storage::extents::{ChunkError, Purpose};
+use crate::storage::extents::{ChunkError, Pieces, Purpose};
 
 /// Fetches at most [`SEAL_FETCHES`] groups of chunks at the same time, for all uploads together.
 pub(crate) struct Fetcher {
@@ -64,6 +66,36 @@ impl Fetcher {
             arrived.extend(self.store(self.node.holders.fetch(group).await, purpose).await?);
         }
         Ok(arrived)
+    }
+
+    /// Fetches chunks, and stores in their order the forms that `placement` asks of this node. Ends at the first group of which none can be
+    /// had. Returns whether any has arrived.
+    pub(crate) async fn fetch_pieces(
+        &self,
+        placement: &Arc<Placement>,
+        missing: &[Hash],
+        purpose: Purpose,
+    ) -> Result<bool, ChunkError> {
+        let mut has_any = false;
+        for group in missing.chunks(PART_CHUNKS) {
+            let _permit = self.groups.acquire().await.expect("it is never closed");
+            let mut arrived = self.node.holders.fetch(group).await;
+            if arrived.is_empty() {
+                break;
+            }
+            has_any = true;
+            arrived.sort_by_key(|(hash, _)| group.iter().position(|listed| listed == hash));
+            let node = self.node.clone();
+            let placement = placement.clone();
+            let store = move |(hash, chunk): (Hash, Bytes)| match placement
+                .form_of(node.member.node_id, Shard::of(&hash))
+            {
+                Some(Form::Piece(id)) => Pieces(&node.chunks).cut(hash, &chunk, id, purpose),
+                Some(Form::Whole) | None => node.chunks.put(hash, &chunk, purpose),
+            };
+            self.node.world.blocking.run(move || arrived.into_iter().try_for_each(store)).await?;
+        }
+        Ok(has_any)
     }
 
     async fn store(&self, arrived: Vec<(Hash, Bytes)>, purpose: Purpose) -> Result<Vec<Hash>, ChunkError> {

@@ -1,6 +1,6 @@
 //! Addresses of the other nodes. They are soft state, learned from the queue servers' directory and never written to disk.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -9,6 +9,7 @@ use bytes::Bytes;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::identity::epoch;
 use gossamer_proto::limits::RPC;
+use gossamer_proto::placement::Forms;
 use gossamer_proto::transport::channel::{
     Channels, ConnectError, EPOCH_HEADER, Target, rpc_result, within_rpc,
 };
@@ -226,12 +227,14 @@ impl Peers {
         within_rpc(client.state(request)).await.ok()?.into_inner().report
     }
 
-    /// Asks the node which of these chunks it needs and lacks, and for its report. None if it does not answer within [`RPC`].
-    pub async fn lacking(&self, id: u64, hashes: &[Hash]) -> Option<(BTreeSet<Hash>, NodeReport)> {
+    /// Asks the node which of these chunks it needs and lacks, which pieces it has of those, and for its report. None if it does not
+    /// answer within [`RPC`].
+    pub async fn lacking(&self, id: u64, hashes: &[Hash]) -> Option<(BTreeMap<Hash, Forms>, NodeReport)> {
         let mut client = PeerClient::with_interceptor(self.channel(id)?, self.target(id));
         let request = StateRequest { chunks: Hash::join(hashes), ..StateRequest::default() };
         let answer = within_rpc(client.state(request)).await.ok()?.into_inner();
-        Some((Hash::list(&answer.lacking).ok()?.into_iter().collect(), answer.report?))
+        let pieces = answer.pieces.into_iter().map(Forms::decode).chain(std::iter::repeat(Forms::NONE));
+        Some((Hash::list(&answer.lacking).ok()?.into_iter().zip(pieces).collect(), answer.report?))
     }
 
     /// Connects to this address, exchanges proofs and closes the connection.

@@ -12,6 +12,7 @@ use gossamer_proto::level::Wish;
 use gossamer_proto::limits::{
     HAVE_HASHES, QUESTION_CHUNKS, RPC, SAMPLE, SAMPLE_BYTES, SAMPLE_QUICK, VOTERS_KNOWN,
 };
+use gossamer_proto::placement::Forms;
 use gossamer_proto::v1::peer_client::PeerClient;
 use gossamer_proto::v1::peer_server::Peer;
 use gossamer_proto::v1::{self, Code, Failure};
@@ -21,9 +22,11 @@ use tonic::{Request, Response, Status, Streaming};
 
 use crate::context::NodeContext;
 use crate::data::ticket::Grant;
+use crate::fetch::list_lacking;
 use crate::lead::membership::partner;
 use crate::raft::BarrierError;
 use crate::report::Reporter;
+use crate::storage::extents::Pieces;
 use crate::storage::position::Position;
 use crate::storage::verify::{self, VerifyError};
 use crate::write;
@@ -67,10 +70,13 @@ impl Peer for Service {
     }
 
     async fn offer(&self, request: Request<v1::OfferRequest>) -> Answer<v1::OfferAnswer> {
-        let v1::OfferRequest { hashes, pins, .. } = request.into_inner();
+        let v1::OfferRequest { hashes, pins, wants_forms } = request.into_inner();
         let hashes = Hash::list(&hashes).map_err(|error| invalid(&error.to_string()))?;
         if hashes.len() > HAVE_HASHES {
             return Err(invalid("too many hashes in one offer"));
+        }
+        if wants_forms {
+            return self.offer_forms(hashes, pins).await.map(Response::new);
         }
         let chunks = self.node.chunks.clone();
         let held = self.node.world.blocking.run(move || -> Result<Vec<Hash>, Status> {
@@ -116,13 +122,14 @@ impl Peer for Service {
         // The leader asks in order to decide about voters, so the answer must contain the current state, not that of the last heartbeat.
         let mut report = self.reporter.now();
         report.applied_index = applied_index;
-        report.missing_chunks = self.node.chunks.missing_count();
+        self.node.spread.count_missing(&mut report);
+        let (lacking, pieces) = self.lacking(&chunks).await?;
         Ok(Response::new(v1::StateAnswer {
-            lacking: self.lacking(&chunks).await?,
+            lacking,
             report: Some(report),
             collect_number: self.node.catalogue.collect_number(),
             digest: self.node.catalogue.digest().to_vec().into(),
-            pieces: Vec::new(),
+            pieces,
         }))
     }
 
@@ -201,15 +208,36 @@ impl Peer for Service {
 }
 
 impl Service {
-    /// Returns those of the chunks that a record names and this node lacks.
-    async fn lacking(&self, hashes: &[u8]) -> Result<bytes::Bytes, Status> {
-        let mut hashes = Hash::list(hashes).map_err(|error| Status::invalid_argument(error.to_string()))?;
-        if !hashes.is_empty() {
-            let chunks = self.node.chunks.clone();
-            let lacking = self.node.world.blocking.run(move || chunks.lacking(&hashes)).await;
-            hashes = lacking.map_err(|error| Status::internal(error.to_string()))?;
+    /// Returns the forms that this node has of each chunk, and a ticket for any form of any chunk.
+    async fn offer_forms(&self, hashes: Vec<Hash>, pins: bool) -> Result<v1::OfferAnswer, Status> {
+        let chunks = self.node.chunks.clone();
+        let look_up = move || match pins {
+            true => Pieces(&chunks).pin(&hashes),
+            false => hashes.iter().map(|hash| Pieces(&chunks).forms(hash)).collect(),
+        };
+        let forms = self.node.world.blocking.run(look_up).await.map_err(internal)?;
+        Ok(v1::OfferAnswer {
+            ticket: self.node.tickets.issue(&Grant::Forms),
+            data_addr: self.node.own_address.data(),
+            forms: forms.into_iter().map(Forms::encode).collect(),
+            ..v1::OfferAnswer::default()
+        })
+    }
+
+    /// Returns those of the chunks that a record names and this node lacks, and its pieces of them, if it has any.
+    async fn lacking(&self, hashes: &[u8]) -> Result<(Bytes, Vec<u32>), Status> {
+        let hashes = Hash::list(hashes).map_err(|error| Status::invalid_argument(error.to_string()))?;
+        if hashes.is_empty() {
+            return Ok(Default::default());
         }
-        Ok(Hash::join(&hashes))
+        let chunks = self.node.chunks.clone();
+        let lacking = self.node.world.blocking.run(move || list_lacking(&chunks, &hashes)).await;
+        let lacking = lacking.map_err(|error| Status::internal(error.to_string()))?;
+        let (hashes, mut pieces): (Vec<Hash>, Vec<Forms>) = lacking.into_iter().unzip();
+        if pieces.iter().all(|forms| forms.is_empty()) {
+            pieces.clear();
+        }
+        Ok((Hash::join(&hashes), pieces.into_iter().map(Forms::encode).collect()))
     }
 
     /// Makes this node go on alone in an epoch after `last`, and returns that new epoch. Refuses if a leader still has a majority.

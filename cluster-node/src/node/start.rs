@@ -103,7 +103,14 @@ impl Node {
             guests: Guests::default(),
             alerts: crate::alerts::AlertState::new(config.alert_minute),
             tickets: Arc::new(Tickets::new(&config.world)),
-            holders: Holders::new(member.node_id, channels.clone(), peers.clone(), storage.catalogue.clone()),
+            holders: Holders::new(
+                member.node_id,
+                channels.clone(),
+                peers.clone(),
+                storage.catalogue.clone(),
+                storage.chunks.clone(),
+                config.world.blocking,
+            ),
             inquiry: Arc::new(Inquiry {
                 raft: raft.clone(),
                 peers: peers.clone(),
@@ -130,6 +137,7 @@ impl Node {
             snapshots: storage.snapshots.clone(),
             log: storage.log.clone(),
             cut: Arc::new(context.raft.clone()),
+            others: Some(context.holders.clone()),
             progress: Arc::default(),
             stepping: Arc::default(),
         };

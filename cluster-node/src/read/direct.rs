@@ -1,4 +1,5 @@
-//! Adds the tickets of other nodes to an answer, so that the client can read each chunk from a node that holds it.
+//! Adds the tickets of other nodes to an answer, so that the client can read each chunk from a node that holds it. With parity
+//! there are none: the node that answers decodes.
 
 use gossamer_proto::hash::Hash;
 use gossamer_proto::v1::{Serving, outcome};
@@ -22,6 +23,9 @@ impl Server {
             return Vec::new();
         };
         let hashes = Hash::list(&serving.hashes).unwrap_or_default();
+        if self.node.catalogue.placement().has_parity() {
+            return hashes.into_iter().filter(|hash| self.node.holders.has_missed(hash)).collect();
+        }
         let (here, absent): (Vec<Hash>, Vec<Hash>) =
             hashes.iter().partition(|hash| self.node.chunks.has(hash).unwrap_or(false));
         if !here.is_empty() && !absent.is_empty() {
@@ -34,7 +38,8 @@ impl Server {
 
     /// Completes the answer, and sends it.
     pub(super) async fn refer(&self, Referral { claim, mut answer, mut absent }: Referral) {
-        if let Some(serving) = serving(&mut answer) {
+        if let Some(serving) = serving(&mut answer).filter(|_| !self.node.catalogue.placement().has_parity())
+        {
             let tickets = self.node.holders.tickets(&absent).await;
             let offered: Vec<Hash> =
                 tickets.iter().flat_map(|ticket| Hash::list(&ticket.hashes).unwrap_or_default()).collect();

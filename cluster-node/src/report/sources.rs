@@ -197,7 +197,7 @@ impl Sources {
         let (vote, confirmed) = (node.raft.saved_vote(), node.raft.confirmed());
         debug_assert!(before.vote.as_ref().map(vote_order) <= vote.as_ref().map(vote_order));
         debug_assert!(before.confirmed.map(Position::from) <= confirmed);
-        NodeReport {
+        let mut report = NodeReport {
             id: view.id,
             control_addr,
             data_addr,
@@ -211,7 +211,6 @@ impl Sources {
             joint: view.configs.len() > 1,
             voters: view.voters,
             replicas: view.replicas,
-            missing_chunks: node.chunks.missing_count(),
             stored_bytes: node.chunks.disks.stored_bytes(),
             chunk_disks: self.disks.reports(),
             folders: cached.folders.clone(),
@@ -240,7 +239,6 @@ impl Sources {
             disk_cause: disk.cause.into(),
             disk_error: disk.error.unwrap_or_default(),
             unix_ms: node.world.clock.unix_ms(),
-            missing_bytes: healing.missing_bytes,
             fetched_chunks: healing.fetched,
             fetched_bytes: healing.fetched_bytes,
             healing_idle_ms: healing.idle.as_millis() as u64,
@@ -291,7 +289,9 @@ impl Sources {
             mqtt_clients: counts.clients,
             mqtt_messages: counts.published + counts.delivered,
             ..self.fixed.clone()
-        }
+        };
+        node.spread.count_missing(&mut report);
+        report
     }
 
     pub(super) fn reach(&self) -> PendingRead<Option<BucketValues>> {

@@ -1,4 +1,4 @@
-//! Reads the content of a file from any folder that has it undamaged.
+//! Reads the content of a file from any folder that has it undamaged, or from the pieces in several.
 
 use std::io;
 use std::path::PathBuf;
@@ -11,11 +11,13 @@ use gossamer_proto::chunk_list::content_chunks;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::CHUNK_BYTES;
 use gossamer_proto::patch::Overlay;
+use gossamer_proto::placement::Forms;
 use gossamer_proto::v1;
 
 use super::Rescue;
 use crate::storage::catalogue::past::PastError;
-use crate::storage::extents::{ChunkError, Chunks};
+use crate::storage::extents::{ChunkError, Chunks, Pieces};
+use crate::storage::parity::rebuild;
 
 /// Number of chunks of one file that are read and hashed ahead while earlier ones are written.
 const READ_AHEAD_CHUNKS: usize = 4;
@@ -192,7 +194,7 @@ impl Rescue {
         let absent = move || -> Result<Vec<Hash>, ContentError> {
             let mut absent = Vec::new();
             for hash in asked {
-                if !has(&folders, &hash)? {
+                if !is_readable(&folders, &hash)? {
                     absent.push(hash);
                 }
             }
@@ -218,17 +220,28 @@ impl Rescue {
         if hashes.len() == all { Ok(hashes) } else { Err(ContentError::Missing { missing, all }) }
     }
 
-    /// Returns a chunk if any folder has it undamaged.
+    /// Returns a chunk if any folder has it undamaged, or enough of them have its pieces.
     async fn chunk(&self, hash: &Hash) -> Result<Option<Bytes>, ContentError> {
         let folders: Vec<_> = self.stores().map(|(chunks, dir)| (chunks, dir.clone())).collect();
         let hash = *hash;
         let read = move || -> Result<Option<Bytes>, ContentError> {
             let mut failed = None;
-            for (chunks, dir) in folders {
+            for (chunks, dir) in &folders {
                 match chunks.get_checked(&hash) {
                     Ok(Some(content)) => return Ok(Some(content)),
                     Ok(None) | Err(ChunkError::Corrupt(_)) => {}
-                    Err(error) => failed = Some(ContentError::Disk(dir, error.to_string())),
+                    Err(error) => failed = Some(ContentError::Disk(dir.clone(), error.to_string())),
+                }
+            }
+            let mut pieces = Vec::new();
+            for (chunks, dir) in &folders {
+                match Pieces(chunks).get_all(&hash) {
+                    Ok(found) if found.is_empty() => continue,
+                    Ok(found) => pieces.extend(found),
+                    Err(error) => failed = Some(ContentError::Disk(dir.clone(), error.to_string())),
+                }
+                if let Some(rebuilt) = rebuild(&hash, &pieces) {
+                    return Ok(Some(rebuilt.chunk));
                 }
             }
             failed.map_or(Ok(None), Err)
@@ -246,11 +259,12 @@ impl Rescue {
     }
 }
 
-fn has(folders: &[Arc<Chunks>], hash: &Hash) -> Result<bool, ContentError> {
+fn is_readable(folders: &[Arc<Chunks>], hash: &Hash) -> Result<bool, ContentError> {
+    let mut found = Forms::NONE;
     for chunks in folders {
-        match chunks.has(hash) {
-            Ok(true) => return Ok(true),
-            Ok(false) => {}
+        match Pieces(chunks).forms(hash) {
+            Ok(forms) if (found | forms).are_readable() => return Ok(true),
+            Ok(forms) => found |= forms,
             Err(ChunkError::Index(error)) => return Err(ContentError::Store(error.into())),
             // The error will be reported when the chunk is read.
             Err(_) => return Ok(true),

@@ -89,7 +89,7 @@ impl Spread {
             size::bytes(bytes),
             size::bytes(bytes.saturating_sub(lacking)),
             size::bytes(for_uploads(placement.capacity_bytes())),
-            placement.copies
+            placement.scheme()
         );
         Err(Failure::new(Code::NoSpace, why))
     }
@@ -135,12 +135,13 @@ impl Spread {
             .unwrap_or(0)
             .saturating_add(upload.bytes)
             .saturating_sub(for_uploads(placement.capacity_bytes()));
+        let data_pieces = placement.scheme().data_pieces() as u64;
         let on_nodes = upload.refused_parts.iter().filter_map(|(node, part)| {
             let (share, shards) = (census.share(*node)?, *placement.shard_counts().get(node)?);
-            let lacking = (share.assigned_bytes + share.surplus_bytes + part)
+            let lacking = (share.assigned_bytes + share.surplus_bytes + part / data_pieces)
                 .saturating_sub(for_uploads(share.space_bytes));
             // Of what is released, a node gains only what lies in its shards.
-            lacking.saturating_mul(SHARDS as u64).checked_div(shards as u64)
+            lacking.saturating_mul(SHARDS as u64 * data_pieces).checked_div(shards as u64)
         });
         on_nodes.fold(in_total, u64::max)
     }

@@ -70,7 +70,7 @@ impl Census {
                 shards += count as u128;
             }
         }
-        (bytes * SHARDS as u128).checked_div(shards)?.try_into().ok()
+        (bytes * (SHARDS * placement.scheme().data_pieces()) as u128).checked_div(shards)?.try_into().ok()
     }
 }
 
@@ -100,10 +100,10 @@ impl Spread {
         reports
             .retain(|report| report.as_ref().is_some_and(|report| report.applied_index >= request.settled));
         if settled.is_none() || self.stores(|copies| copies.chunks.sync()).await.is_ok() {
-            reports.push(self.own_report.get().map(|own| NodeReport {
-                share: Some(self.share()),
-                missing_chunks: self.copies.chunks.missing_count(),
-                ..own.borrow().clone()
+            reports.push(self.own_report.get().map(|own| {
+                let mut report = NodeReport { share: Some(self.share()), ..own.borrow().clone() };
+                self.count_missing(&mut report);
+                report
             }));
         }
         let works = |report: &NodeReport| {

@@ -14,9 +14,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use gossamer_proto::placement::{Quorum, Shard};
 pub(crate) use gossamer_proto::report::outage::is_arbiter;
 use gossamer_proto::v1::peer_client::PeerClient;
-use gossamer_proto::v1::{self, Code, Failure, NodeReport, ShareReport, SpreadReport};
+use gossamer_proto::v1::{self, Code, Failure, NodeReport, Placement, ShareReport, SpreadReport};
 use gossamer_world::Blocking;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
@@ -82,6 +83,7 @@ impl Spread {
         // In this order, settled figures are those of this placement or a later one.
         let (placement, is_settled, space) =
             (catalogue.placement(), chunks.index.is_settled(), chunks.index.bulk_room().bulk_space());
+        let (moving_chunks, moving_bytes) = self.count_moving();
         ShareReport {
             is_arbiter: self.provision.is_arbiter,
             zone: self.provision.zone.clone(),
@@ -96,7 +98,30 @@ impl Spread {
             duty: placement.duty_of(*node).unwrap_or_default().into(),
             is_drained: is_marked && self.copies.is_drained(),
             missing_common: chunks.missing_common(),
-            ..ShareReport::default()
+            moving_chunks,
+            moving_bytes,
+            uncut_bytes: chunks.index.uncut_bytes(),
+        }
+    }
+
+    /// Returns the missing chunks and bytes that are as safe as before. The pass that finds them counts as one.
+    fn count_moving(&self) -> (u64, u64) {
+        let index = &self.copies.chunks.index;
+        let is_finding = index.is_reconciling() && index.is_orderly();
+        let healing = index.health().healing();
+        (healing.moving + u64::from(is_finding), healing.moving_bytes)
+    }
+
+    /// Renews the count of missing chunks in a report. Those that move are counted before and afterwards, because they may be found or
+    /// fetched meanwhile, and must not seem endangered for that.
+    pub(crate) fn count_missing(&self, report: &mut NodeReport) {
+        let before = self.count_moving();
+        report.missing_chunks = self.copies.chunks.missing_count();
+        report.missing_bytes = self.copies.chunks.index.health().healing().missing_bytes;
+        let after = self.count_moving();
+        if let Some(share) = &mut report.share {
+            share.moving_chunks = before.0.max(after.0).min(report.missing_chunks);
+            share.moving_bytes = before.1.max(after.1).min(report.missing_bytes);
         }
     }
 
@@ -132,6 +157,17 @@ impl Spread {
         let copies = self.copies.clone();
         self.blocking.run(move || call(&copies)).await
     }
+}
+
+/// Returns the nodes that may store whole copies of a shard in place of pieces, the best first. Uploads and their seals both choose from
+/// it, so that they agree.
+pub(crate) fn list_substitutes(placement: &Placement, leader: u64, shard: Shard) -> Vec<u64> {
+    let mut nodes = Quorum::new(placement, &[]).candidates();
+    let position = |node| placement.assignees_of(shard).position(|assignee| assignee == node);
+    nodes.sort_by_cached_key(|node| {
+        (*node != leader, position(*node).unwrap_or(usize::MAX), placement.is_arbiter(*node))
+    });
+    nodes
 }
 
 /// How many chunks the node of this report lacks that a voter has to hold. With `copies N`, those are only the common ones.

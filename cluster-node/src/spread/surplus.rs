@@ -25,6 +25,10 @@ const MAX_IDLE_PAUSE: Duration = Duration::from_secs(10);
 /// Pause between two steps that lock the index, so that apply gets its turn.
 const STEP_PAUSE: Duration = Duration::from_millis(1);
 
+/// How long a sweep waits for compaction before a round, and how often it looks.
+const COMPACTION_TIMEOUT: Duration = Duration::from_secs(10);
+const COMPACTION_POLL_INTERVAL: Duration = Duration::from_millis(100);
+
 impl Spread {
     /// Runs until shutdown.
     pub(crate) async fn run(self: Arc<Self>, witness: Option<Arc<dyn Witness>>, shutdown: CancellationToken) {
@@ -118,6 +122,13 @@ impl Spread {
         let (mut failed, mut count) = (BTreeSet::new(), 0);
         let mut sweep = DropSweep::default();
         loop {
+            let deadline = Instant::now() + COMPACTION_TIMEOUT;
+            while sweep.may_cut(&self.copies)
+                && Instant::now() < deadline
+                && self.stores(DropSweep::waits_for_room).await?
+            {
+                sleep(COMPACTION_POLL_INTERVAL).await;
+            }
             let begin = move |copies: &Copies| sweep.begin_round(copies).map(|round| (sweep, round));
             let (mut begun, Some(mut round)) = self.stores(begin).await? else { return Ok(count) };
             let mut questions = round.questions();
@@ -145,7 +156,18 @@ impl Spread {
 
     /// Returns the chunks that the node lacks, if it confirms the others.
     async fn ask_assignee(&self, node: u64, round: &DropRound, hashes: &[Hash]) -> Option<Vec<Hash>> {
+        let checksums = round.checksums_for(node, hashes);
+        if node == self.copies.node {
+            let terms = round.terms;
+            let hashes = hashes.to_vec();
+            let permit = move |copies: &Copies| {
+                copies.compare_pieces(terms, &hashes, &checksums)?;
+                copies.permit_drop(terms, &hashes)
+            };
+            return self.stores(permit).await.ok();
+        }
         let request = SealRequest {
+            checksums,
             chunks: Hash::join(hashes),
             holder: self.copies.node,
             time_left_ms: (DROP_TIMEOUT / 2).as_millis() as u64,

@@ -17,7 +17,7 @@ use super::WriteContext;
 use super::answer::{self, Stop};
 use super::bring;
 use super::bulk;
-use super::gather::gather;
+use super::gather::{gather, restore_whole};
 use super::pin::{PinError, PinOutcome, pin};
 use super::seal::Seal;
 use crate::raft::View;
@@ -56,6 +56,17 @@ pub(super) async fn seal_and_propose(
 ) -> Result<Kind, Stop> {
     let operation = answer::check_operation(command.operation.clone())?;
     let lists = commits(&mut command).map(|commit| check(commit)).collect::<Result<Vec<_>, _>>()?;
+    if context.node.catalogue.placement().may_have_pieces {
+        context.leads(term)?;
+        let common =
+            commits(&mut command).zip(&lists).filter(|(commit, _)| commit.depth > 0 || !is_bulk(commit.size));
+        let hashes: Vec<Hash> = common.flat_map(|(_, hashes)| hashes).copied().collect();
+        if !hashes.is_empty() {
+            let restoring = Box::pin(restore_whole(context, &hashes, answer::find_purpose(&operation)));
+            let late = |_| answer::unavailable("the pieces of a hash list did not arrive in time");
+            timeout_at(deadline, restoring).await.map_err(late)?.map_err(answer::stopped_by)?;
+        }
+    }
     if bring::must_send_chunks(context, operation.by) {
         context.leads(term)?;
         let mut unsent = Vec::new();

@@ -47,3 +47,19 @@ pub(super) async fn gather(
     }
     Ok(rest)
 }
+
+/// Puts together those of the chunks that an upload has left in pieces. It cannot be told from a chunk that it is a hash list or a small
+/// file, which every node stores whole.
+pub(super) async fn restore_whole(
+    context: &WriteContext,
+    hashes: &[Hash],
+    purpose: Purpose,
+) -> Result<(), Failure> {
+    context.node.holders.in_flight.await_stored(hashes.to_vec()).await;
+    let asked = hashes.to_vec();
+    let restore = async {
+        let missing = context.chunks(move |chunks| chunks.pin(&asked)).await?;
+        context.fetcher.fetch_anywhere(&missing, purpose).await
+    };
+    restore.await.map(drop).map_err(|error| chunks_failed(&error))
+}

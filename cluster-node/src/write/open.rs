@@ -57,8 +57,10 @@ pub(super) async fn open(
         Box::pin(context.node.spread.admit(task.length.map_or(0, |_| to_come)))
             .await
             .map_err(answer::failed)?;
-        if let Err(refusal) = has_space(context, to_come).await {
-            return Err(context.without_room(to_come, refusal).await);
+        // With parity, the leader stores only its own piece of each chunk.
+        let own_bytes = to_come.div_ceil(context.node.catalogue.placement().scheme().data_pieces() as u64);
+        if let Err(refusal) = has_space(context, own_bytes).await {
+            return Err(context.without_room(own_bytes, refusal).await);
         }
     }
     let grant = if has_to_bring { Grant::Bring { upload_id, key: by } } else { Grant::Upload { upload_id } };

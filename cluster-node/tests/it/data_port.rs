@@ -95,7 +95,14 @@ impl Port {
             current: Arc::new(AlwaysCurrent),
             own_address: OwnAddress::new(host, 0, bound.addr().port()),
             local_port,
-            holders: Holders::new(1, channels.clone(), peers.clone(), catalogue.clone()),
+            holders: Holders::new(
+                1,
+                channels.clone(),
+                peers.clone(),
+                catalogue.clone(),
+                chunks.clone(),
+                gossamer_world::Blocking::Threads,
+            ),
             broker: None,
             succession: None,
         };

@@ -2,7 +2,8 @@
 //! little, and a full disk would compact it each time.
 //!
 //! A survey first asks the assignees about all surplus, and drops nothing. Only the extents with chunks that they have confirmed are then
-//! listed, and the assignees are asked again. Surplus that fits into one round is dropped at once.
+//! listed, and the assignees are asked again. Surplus that fits into one round is dropped at once, unless that may
+//! take cuts. So a whole copy and the piece for which it stands in are both held only for a moment.
 //!
 //! # Invariants
 //! - Surplus that cannot be dropped causes no access to its disk.
@@ -10,10 +11,13 @@
 use std::collections::BTreeSet;
 
 use gossamer_records::hash::Hash;
-use gossamer_records::limits::HAVE_HASHES;
+use gossamer_records::limits::{CHUNK_BYTES, HAVE_HASHES};
 
 use super::{Copies, DropRound};
 use crate::extents::{ChunkError, surplus_in};
+
+/// Number of chunks in a round that drops, with parity. This node and each assignee may have to read all of them.
+const CUT_CHUNKS: usize = 64;
 
 /// The progress of a sweep. The caller asks the assignees between [`DropSweep::begin_round`] and [`DropSweep::finish_round`]. All methods
 /// block.
@@ -39,40 +43,56 @@ impl DropSweep {
     /// Begins the next round. `None` at the end, or if this node must not drop now.
     pub fn begin_round(&mut self, copies: &Copies) -> Result<Option<DropRound>, ChunkError> {
         if let Stage::Beginning = self.stage {
-            let Some(round) = copies.begin_drop(None)? else { return Ok(None) };
-            let is_all = round.pending.hashes.len() < HAVE_HASHES;
+            let Some(round) = copies.begin_survey(None)? else { return Ok(None) };
+            let is_all = round.pending.chunks.len() < HAVE_HASHES && !round.pending.placement.has_parity();
             self.stage = if is_all { Stage::Dropping } else { Stage::Surveying(round.last) };
             return Ok(Some(round));
         }
         if let Stage::Surveying(after) = self.stage
-            && let Some(round) = copies.begin_drop(Some(after))?
+            && let Some(round) = copies.begin_survey(Some(after))?
         {
             self.stage = Stage::Surveying(round.last);
             return Ok(Some(round));
         }
         self.stage = Stage::Dropping;
-        let hashes = self.list_extents(copies)?;
+        let limit = if copies.catalogue.placement().has_parity() { CUT_CHUNKS } else { HAVE_HASHES };
+        let hashes = self.list_extents(copies, limit)?;
         copies.begin_drop_of(hashes)
+    }
+
+    /// Whether the next round may cut pieces. Does not block.
+    pub fn may_cut(&self, copies: &Copies) -> bool {
+        matches!(self.stage, Stage::Dropping) && copies.chunks.index.uncut_bytes() > 0
+    }
+
+    /// Whether such a round should wait until compaction has returned what earlier ones have dropped. Its cuts would use the reserve.
+    pub fn waits_for_room(copies: &Copies) -> Result<bool, ChunkError> {
+        Ok(copies.chunks.space.waits_for_dead_space((CUT_CHUNKS * CHUNK_BYTES / 2) as u64)?)
     }
 
     /// Ends the round that was begun last, and returns the chunks that it has dropped.
     pub fn finish_round(&mut self, copies: &Copies, round: &DropRound) -> Result<Vec<Hash>, ChunkError> {
         if let Stage::Dropping = self.stage {
+            if !round.checksums.is_empty() && !round.silent.is_empty() {
+                // Further cuts would only take space.
+                self.extents.clear();
+                self.listed.clear();
+            }
             return copies.finish_drop(round);
         }
         for hash in round.permitted() {
-            self.extents.extend(copies.chunks.index.extent_of(&hash)?);
+            self.extents.extend(copies.chunks.index.surplus_extents(&hash)?);
         }
         Ok(Vec::new())
     }
 
     /// Returns the surplus of the next extents: of as many whole ones as fit into a round.
-    fn list_extents(&mut self, copies: &Copies) -> Result<Vec<Hash>, ChunkError> {
+    fn list_extents(&mut self, copies: &Copies, limit: usize) -> Result<Vec<Hash>, ChunkError> {
         let mut hashes = Vec::new();
         loop {
-            if hashes.len() + self.listed.len() > HAVE_HASHES {
+            if hashes.len() + self.listed.len() > limit {
                 if hashes.is_empty() {
-                    hashes.extend(self.listed.drain(..HAVE_HASHES));
+                    hashes.extend(self.listed.drain(..limit));
                 }
                 return Ok(hashes);
             }

@@ -1,4 +1,4 @@
-//! Stores, reads and protects chunks, using both extents and index.
+//! Stores, reads and protects chunks, using both extents and index. A chunk is *held* here only if it is whole: see [`super::Pieces`].
 
 use std::collections::BTreeSet;
 use std::io;
@@ -6,26 +6,47 @@ use std::io;
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::INLINE_BYTES;
+use gossamer_records::placement::{Form, Forms};
 
+use super::append::{Lane, NewRecord};
 use super::bundle::{is_unverified, verify_extent};
 use super::disk::is_damage;
-use super::index::Loss;
-use super::record::RECORD_HEADER_BYTES;
+use super::index::{Loss, PendingDrops};
+use super::record::{RECORD_HEADER_BYTES, is_intact};
 use super::small::span_of_all;
 use super::{ChunkError, Chunks, Payload, Purpose};
 use crate::kv::backend::BackendError;
+
+/// What a read compares.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Check {
+    /// Only that the record belongs to the chunk.
+    Record,
+    Bytes,
+}
 
 impl Chunks {
     /// Stores a chunk whose hash the caller has checked. It is readable when this returns, and durable after `sync`. If the chunk is
     /// already held, nothing is written, but it is protected as by [`Chunks::pin`].
     /// `Purpose::Upload` and `Purpose::Repair` respect the reserve; the other purposes may use it.
     pub fn put(&self, hash: Hash, data: &Bytes, purpose: Purpose) -> Result<(), ChunkError> {
-        if self.pin(&[hash])?.is_empty() {
+        let is_upload = matches!(purpose, Purpose::Upload | Purpose::Reserved);
+        let lane = if is_upload && self.index.has_parity() { Lane::Passing } else { Lane::Lasting };
+        self.put_record(hash, NewRecord::new(Form::Whole, data, lane), purpose)
+    }
+
+    pub(super) fn put_record(
+        &self,
+        hash: Hash,
+        new: NewRecord<'_>,
+        purpose: Purpose,
+    ) -> Result<(), ChunkError> {
+        if self.pin_forms(&[hash], usize::MAX, PendingDrops::Cancel)?[0].contains(new.form) {
             return Ok(());
         }
         self.disks.sync_if_due()?;
         let (disk, at, guard) = loop {
-            let (disk, appended) = self.space.place(&hash, data, purpose)?;
+            let (disk, appended) = self.space.place(&hash, new, purpose)?;
             let guard = self.index.lock();
             guard.note_indexed(&disk, &[appended]);
             // The rows of a disk that is out may have been removed already.
@@ -58,16 +79,20 @@ impl Chunks {
     /// Returns the chunk's bytes, or `None` if it is not held. Checks only that the record belongs to the chunk; the receiver checks the
     /// bytes against the hash.
     pub fn get(&self, hash: &Hash) -> Result<Option<Bytes>, ChunkError> {
-        self.read(hash, false)
+        self.read(hash, Form::Whole, Check::Record)
     }
 
     /// Returns the location of the chunk's bytes, or `None` if it is not held. Does not read them; the receiver checks the hash.
     pub fn payload(&self, hash: &Hash) -> Result<Option<Payload>, ChunkError> {
+        self.find_payload(hash, Form::Whole)
+    }
+
+    pub(super) fn find_payload(&self, hash: &Hash, form: Form) -> Result<Option<Payload>, ChunkError> {
         self.disks.check()?;
         let mut stale = None;
         loop {
-            let Some(at) = self.index.locate(hash)? else { return Ok(None) };
-            if !verify_extent(&self.disks, at.extent) && self.get_if_whole(hash)?.is_none() {
+            let Some(at) = self.index.locate_form(hash, form)? else { return Ok(None) };
+            if !verify_extent(&self.disks, at.extent) && self.get_if_intact(hash, form)?.is_none() {
                 return Ok(None);
             }
             match self.disks.file(at.extent) {
@@ -87,27 +112,28 @@ impl Chunks {
     /// Returns the chunk's bytes like [`Chunks::get`], but also checks the hash. A damaged chunk is dropped, and marked as missing if a
     /// record names it.
     pub fn get_checked(&self, hash: &Hash) -> Result<Option<Bytes>, ChunkError> {
-        self.read(hash, true)
+        self.read(hash, Form::Whole, Check::Bytes)
     }
 
-    /// Returns the chunk's bytes like [`Chunks::get_checked`], but reads them from the disk itself, as far as the system allows that.
-    pub(crate) fn get_from_disk(&self, hash: &Hash) -> Result<Option<Bytes>, ChunkError> {
-        if let Some(at) = self.index.locate(hash)?
+    /// Returns the payload of a form like [`Chunks::get_checked`], but reads it from the disk itself, as far as the system allows that.
+    pub(crate) fn get_from_disk(&self, hash: &Hash, form: Form) -> Result<Option<Bytes>, ChunkError> {
+        if let Some(at) = self.index.locate_form(hash, form)?
             && let Ok(file) = self.disks.file(at.extent)
         {
             file.drop_cached(at.offset, at.span());
         }
-        self.get_checked(hash)
+        self.read(hash, form, Check::Bytes)
     }
 
-    /// Called when a receiver reports damaged bytes: reads the chunk again from disk, and drops it if it is damaged.
+    /// Called when a receiver reports damaged bytes: reads all forms of the chunk again from disk, and drops those that are damaged.
     pub fn suspect(&self, hash: &Hash) -> Result<(), ChunkError> {
-        self.get_if_whole(hash).map(drop)
+        self.disks.check()?;
+        self.index.held(hash)?.iter().try_for_each(|at| self.get_if_intact(hash, at.form).map(drop))
     }
 
     /// Like [`Chunks::get_checked`], but a damaged chunk counts as absent: it was dropped, and is fetched again if it is needed.
-    pub(super) fn get_if_whole(&self, hash: &Hash) -> Result<Option<Bytes>, ChunkError> {
-        match self.get_checked(hash) {
+    pub(crate) fn get_if_intact(&self, hash: &Hash, form: Form) -> Result<Option<Bytes>, ChunkError> {
+        match self.read(hash, form, Check::Bytes) {
             Err(ChunkError::Corrupt(_)) => Ok(None),
             held => held,
         }
@@ -115,29 +141,36 @@ impl Chunks {
 
     /// Returns those of `hashes` that are not held. The others are protected until the second Collect from now.
     pub fn pin(&self, hashes: &[Hash]) -> Result<Vec<Hash>, ChunkError> {
-        self.pin_within(hashes, usize::MAX)
+        let forms = self.pin_forms(hashes, usize::MAX, PendingDrops::Cancel)?;
+        Ok(hashes.iter().zip(forms).filter(|(_, forms)| !forms.has_whole()).map(|(hash, _)| *hash).collect())
     }
 
-    /// Like [`Chunks::pin`], but makes at most `max_checks` checks of extents that the start has not opened. Chunks that would need further
-    /// ones are returned, too.
-    pub(crate) fn pin_within(&self, hashes: &[Hash], max_checks: usize) -> Result<Vec<Hash>, ChunkError> {
+    /// Protects the chunks, and returns the forms of each. Makes at most `max_checks` checks of extents that the start has not opened.
+    /// Forms that would need further ones are left out.
+    pub(crate) fn pin_forms(
+        &self,
+        hashes: &[Hash],
+        max_checks: usize,
+        drops: PendingDrops,
+    ) -> Result<Vec<Forms>, ChunkError> {
         self.disks.check()?;
-        let pinned = self.index.lock().pin(hashes)?;
+        let pinned = self.index.lock().pin(hashes, drops)?;
         if pinned.unverified.is_empty() {
-            return Ok(pinned.absent);
+            return Ok(pinned.forms);
         }
         let mut unverified =
-            pinned.unverified.into_iter().filter(|(_, extent)| is_unverified(&self.disks, *extent));
-        for (hash, extent) in unverified.by_ref().take(max_checks) {
-            if !verify_extent(&self.disks, extent) {
-                self.suspect(&hash)?;
+            pinned.unverified.into_iter().filter(|(_, at)| is_unverified(&self.disks, at.extent));
+        for (place, at) in unverified.by_ref().take(max_checks) {
+            if !verify_extent(&self.disks, at.extent) {
+                self.get_if_intact(&hashes[place], at.form)?;
             }
         }
-        let unchecked: BTreeSet<Hash> = unverified.map(|(hash, _)| hash).collect();
-        let mut absent = self.index.lock().pin(hashes)?.absent;
-        absent.retain(|hash| !unchecked.contains(hash));
-        absent.extend(unchecked);
-        Ok(absent)
+        let unchecked: Vec<_> = unverified.collect();
+        let mut forms = self.index.lock().pin(hashes, drops)?.forms;
+        for (place, at) in unchecked {
+            forms[place] = forms[place].without(at.form);
+        }
+        Ok(forms)
     }
 
     /// Returns whether the chunk is held now. To keep it, use [`Chunks::pin`].
@@ -146,13 +179,13 @@ impl Chunks {
         Ok(self.index.locate(hash)?.is_some())
     }
 
-    /// Returns whether this chunk is wanted here but not held. If a damaged store has lost the row with the chunk's location, the
+    /// Returns whether this chunk is wanted here, but held neither whole nor in the wanted form. If a damaged store has lost the row with the chunk's location, the
     /// loss is only discovered here, and the chunk is reported to the repair task.
     pub fn is_missing(&self, hash: &Hash) -> Result<bool, BackendError> {
         self.index.lock().confirm_missing(hash)
     }
 
-    /// Returns those of `hashes` that a record names, and that are neither in an extent nor about to be copied there from the log.
+    /// Returns those of `hashes` that a record names, and that are neither whole in an extent nor about to be copied there from the log.
     /// Returns none while a disk has gone out that the node's reports do not show yet, because its chunks would be taken for lost.
     pub fn lacking(&self, hashes: &[Hash]) -> Result<Vec<Hash>, BackendError> {
         let mut lacking = Vec::new();
@@ -173,16 +206,21 @@ impl Chunks {
 
     /// Returns the hashes in one chunk of a hash list, or none if this node lacks it.
     pub fn listed_in(&self, list: &Hash) -> Result<Vec<Hash>, ChunkError> {
-        Ok(self.get_if_whole(list)?.and_then(|content| Hash::list(&content).ok()).unwrap_or_default())
+        Ok(self
+            .get_if_intact(list, Form::Whole)?
+            .and_then(|content| Hash::list(&content).ok())
+            .unwrap_or_default())
     }
 
-    fn read(&self, hash: &Hash, check: bool) -> Result<Option<Bytes>, ChunkError> {
+    pub(super) fn read(&self, hash: &Hash, form: Form, check: Check) -> Result<Option<Bytes>, ChunkError> {
         self.disks.check()?;
         let mut stale = None;
         loop {
-            let Some(at) = self.index.locate(hash)? else { return Ok(None) };
+            let Some(at) = self.index.locate_form(hash, form)? else { return Ok(None) };
             let unreadable = match self.disks.read_record(hash, &at) {
-                Ok(Some(data)) if !check || Hash::of(&data) == *hash => return Ok(Some(data)),
+                Ok(Some(data)) if check == Check::Record || is_intact(hash, form, &data) => {
+                    return Ok(Some(data));
+                }
                 Ok(Some(_)) => {
                     self.disks.void_damaged(&at);
                     None

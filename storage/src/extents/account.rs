@@ -139,7 +139,7 @@ impl SpaceAccount {
         let leaves = |min_free: u64| left.free >= min_free.saturating_add(bytes);
         let fits = match purpose {
             Purpose::Upload | Purpose::Repair => leaves(self.reserve.min_free()),
-            Purpose::Reserved => leaves(self.reserve.min_free_for_reserved()),
+            Purpose::Reserved | Purpose::Replace => leaves(self.reserve.min_free_for_reserved()),
             Purpose::Apply => true,
         };
         if fits {

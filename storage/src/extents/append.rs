@@ -1,11 +1,13 @@
 //! Writes records. A range is reserved under a lock, and its bytes are written outside the lock, concurrently with others.
+//!
+//! Each [`Lane`] appends to an extent of its own, so that surplus leaves no holes among the pieces that stay.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::WRITE_BACK_BYTES;
+use gossamer_records::placement::Form;
 use gossamer_world::File;
 use gossamer_world::files::Mode;
 use parking_lot::{Mutex, MutexGuard};
@@ -16,11 +18,51 @@ use super::lock::HeldLock;
 use super::record::{self, Checksum, EXTENT_HEADER_BYTES, ExtentHeader, Location, RECORD_HEADER_BYTES};
 pub(super) use super::table::Extent;
 use super::table::ExtentTable;
+use crate::parity::{HEAD_BYTES, Piece, PieceHead};
+
+/// An extent is closed once so many later ones were begun. While it is open, a start has to examine all of those.
+const MAX_EXTENTS_BEHIND: u64 = 8;
+
+/// Which records share extents.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Lane {
+    Lasting,
+    /// Whole copies that only stand in for pieces. Their extents die whole.
+    Passing,
+}
+
+/// A payload that is to be written.
+#[derive(Clone, Copy)]
+pub(super) struct NewRecord<'a> {
+    pub(super) form: Form,
+    /// That of a piece, unless `bytes` begins with it.
+    head: Option<PieceHead>,
+    bytes: &'a [u8],
+    lane: Lane,
+}
+
+impl<'a> NewRecord<'a> {
+    pub(super) fn new(form: Form, payload: &'a [u8], lane: Lane) -> Self {
+        NewRecord { form, head: None, bytes: payload, lane }
+    }
+
+    pub(super) fn of_piece(piece: &'a Piece) -> Self {
+        let head = piece.head();
+        NewRecord { form: Form::Piece(head.id), head: Some(head), bytes: piece.body(), lane: Lane::Lasting }
+    }
+
+    pub(super) fn length(&self) -> usize {
+        self.head.map_or(0, |_| HEAD_BYTES) + self.bytes.len()
+    }
+}
 
 /// The extents of one disk. Has its own lock, which is taken after the index lock and never before it.
 pub(super) struct Layout {
     pub(super) extents: ExtentTable,
-    active: Option<ActiveExtent>,
+    /// One for each lane.
+    active: [Option<ActiveExtent>; 2],
+    /// That of new extents. It rises with the first piece since the disk was opened.
+    format: u32,
     /// Reserved records whose index rows are not written yet: (extent, offset).
     pending: BTreeSet<(u64, u64)>,
     /// Number of the next extent. Numbers are never reused.
@@ -33,10 +75,11 @@ pub(super) struct Layout {
     pub(super) appends: u64,
 }
 
-/// The extent to which records are appended. There is none after a restart: records behind a torn tail might not be found, so the
+/// An extent to which records are appended. There is none after a restart: records behind a torn tail might not be found, so the
 /// first put begins a new extent, and compaction merges the short ones.
 struct ActiveExtent {
     number: u64,
+    format: u32,
     nonce: u64,
     file: Arc<dyn File>,
     write_lock: Arc<Mutex<()>>,
@@ -62,7 +105,8 @@ impl Layout {
     pub(super) fn new(extent_bytes: u64) -> Self {
         Layout {
             extents: ExtentTable::new(extent_bytes),
-            active: None,
+            active: [None, None],
+            format: record::PLAIN_FORMAT,
             pending: BTreeSet::new(),
             next: 0,
             stuck: None,
@@ -116,7 +160,7 @@ impl Layout {
     /// Whether an extent is no longer written to, and its records are all in the index or dead. Reliable only under the index lock,
     /// because writers hold it until they have written the index rows of their records.
     pub(super) fn is_sealed(&self, number: u64) -> bool {
-        self.active.as_ref().is_none_or(|active| active.number != number)
+        self.active_numbers().all(|active| active != number)
             && self.pending.range((number, 0)..=(number, u64::MAX)).next().is_none()
     }
 
@@ -138,42 +182,60 @@ impl Layout {
         empty.find(|(number, _)| self.is_sealed(*number))
     }
 
-    /// Returns the extent to which records are appended, up to the first record that is not in the index yet.
-    pub(super) fn active(&self) -> Option<Extent> {
-        let number = self.active.as_ref()?.number;
-        let extent = *self.extents.get(&number)?;
-        let pending = self.pending.range((number, 0)..).next();
-        Some(Extent { end: pending.map_or(extent.end, |(_, offset)| *offset), ..extent })
+    fn active_numbers(&self) -> impl Iterator<Item = u64> {
+        self.active.iter().flatten().map(|active| active.number)
     }
 
-    fn active_end(&self) -> Option<u64> {
-        self.active.as_ref().map(|active| self.extents[&active.number].end)
+    /// Whether the open extent of a lane takes a record of this form and size.
+    fn has_room(&self, lane: Lane, form: Form, span: u64, extent_bytes: u64) -> bool {
+        self.active[lane as usize].as_ref().is_some_and(|active| {
+            self.extents[&active.number].end + span <= extent_bytes
+                && (form == Form::Whole || active.format == record::FORMAT)
+        })
     }
 
-    /// Lets the next record begin a new extent.
-    pub(super) fn close_active(&mut self) {
-        self.active = None;
+    /// Lets the next record begin a new extent, in each lane whose extent meets the condition. That is given the extent up to the first
+    /// record that is not in the index yet.
+    pub(super) fn close_active_if(&mut self, is_due: impl Fn(&Extent) -> bool) {
+        for lane in &mut self.active {
+            lane.take_if(|active| {
+                let Some(extent) = self.extents.get(&active.number) else { return false };
+                let pending = self.pending.range((active.number, 0)..=(active.number, u64::MAX)).next();
+                is_due(&Extent { end: pending.map_or(extent.end, |(_, offset)| *offset), ..*extent })
+            });
+        }
     }
 
     /// Returns the extent and offset before which every record is in the index or dead.
     pub(super) fn watermark(&self) -> (u64, u64) {
-        let end = self.active.as_ref().map(|active| (active.number, self.extents[&active.number].end));
-        self.pending.first().copied().or(end).unwrap_or((self.next, 0))
+        let ends = self.active_numbers().map(|number| (number, self.extents[&number].end));
+        self.pending.first().copied().into_iter().chain(ends).min().unwrap_or((self.next, 0))
     }
 }
 
 impl Disk {
     /// Writes a record whose space was claimed, and whose hash the caller has checked. It is pending until [`Disk::indexed`].
-    pub(super) fn append(&self, hash: &Hash, data: &Bytes) -> Result<AppendedRecord, ChunkError> {
-        let reservation = self.reserve(data.len())?;
+    pub(super) fn append(&self, hash: &Hash, new: NewRecord<'_>) -> Result<AppendedRecord, ChunkError> {
+        let reservation = self.reserve(new.form, new.length(), new.lane)?;
         let at = reservation.location;
+        let checksum = if new.form == Form::Whole { Checksum::of(hash, new.bytes) } else { Checksum::ABSENT };
         // The header is written last, so that after a kill of the process every existing header has its payload.
-        let header = record::encode_record(reservation.nonce, hash, at.length, Checksum::of(hash, data));
+        let mut header = [0; RECORD_HEADER_BYTES + HEAD_BYTES];
+        let (of_record, of_piece) = header.split_at_mut(RECORD_HEADER_BYTES);
+        of_record.copy_from_slice(&record::encode_record(
+            reservation.nonce,
+            hash,
+            at.form,
+            at.length,
+            checksum,
+        ));
+        new.head.iter().for_each(|head| of_piece.copy_from_slice(&head.encode()));
+        let header = &header[..RECORD_HEADER_BYTES + new.length() - new.bytes.len()];
         let write_lock = reservation.write_lock.lock();
         let written = reservation
             .file
-            .write_all_at(data, at.offset + RECORD_HEADER_BYTES as u64)
-            .and_then(|()| reservation.file.write_all_at(&header, at.offset));
+            .write_all_at(new.bytes, at.offset + header.len() as u64)
+            .and_then(|()| reservation.file.write_all_at(header, at.offset));
         drop(write_lock);
         if let Err(error) = written {
             self.release_reservation(&at);
@@ -183,15 +245,24 @@ impl Disk {
         Ok(AppendedRecord(at))
     }
 
-    pub(super) fn reserve(&self, length: usize) -> Result<ReservedRecord, ChunkError> {
+    pub(super) fn reserve(
+        &self,
+        form: Form,
+        length: usize,
+        lane: Lane,
+    ) -> Result<ReservedRecord, ChunkError> {
         let span = Location::span_of(length);
         let _alone = self.reserving.lock();
         let mut layout = self.layout.lock();
-        if layout.active_end().is_none_or(|end| end + span > self.extent_bytes) {
-            layout = self.begin_extent(layout)?;
+        if form != Form::Whole {
+            layout.format = record::FORMAT;
+        }
+        if !layout.has_room(lane, form, span, self.extent_bytes) {
+            layout = self.begin_extent(layout, lane)?;
         }
         layout.appends += 1;
-        let Layout { extents, active: Some(active), pending, .. } = &mut *layout else {
+        let Layout { extents, active, pending, .. } = &mut *layout;
+        let Some(active) = &mut active[lane as usize] else {
             return Err(ChunkError::Failed("no active extent".to_owned()));
         };
         let offset = extents[&active.number].end;
@@ -204,7 +275,7 @@ impl Disk {
             active.written_back = offset;
         }
         // Cannot overflow, because a chunk has at most CHUNK_BYTES.
-        let location = Location { extent: active.number, offset, length: length as u32 };
+        let location = Location { extent: active.number, offset, length: length as u32, form };
         let (file, write_lock) = (Arc::clone(&active.file), Arc::clone(&active.write_lock));
         Ok(ReservedRecord { location, nonce: active.nonce, file, write_lock, write_back })
     }
@@ -212,10 +283,15 @@ impl Disk {
     /// Releases the lock of the layout while it writes.
     fn begin_extent<'a>(
         &'a self,
-        layout: MutexGuard<'a, Layout>,
+        mut layout: MutexGuard<'a, Layout>,
+        lane: Lane,
     ) -> Result<MutexGuard<'a, Layout>, ChunkError> {
         let number = layout.next;
-        let unwritten = layout.pending.first().map_or(number, |(extent, _)| *extent);
+        let format = layout.format;
+        let other_lane = &mut layout.active[1 - lane as usize];
+        other_lane.take_if(|other| other.number + MAX_EXTENTS_BEHIND <= number);
+        let still_open = other_lane.as_ref().map_or(number, |other| other.number);
+        let unwritten = layout.pending.first().map_or(still_open, |(extent, _)| still_open.min(*extent));
         let durable_below = self.syncing.first_unsynced().map_or(unwritten, |first| first.min(unwritten));
         drop(layout);
         // Checked after `first_unsynced`: a failed sync leaves no unsynced extents behind, but they must not be declared durable.
@@ -227,7 +303,7 @@ impl Disk {
         };
         let path = self.path(number);
         let file = self.files.open(&path, Mode::Create).map_err(|error| self.write_error(error))?;
-        if let Err(error) = file.write_all_at(&header.encode(), 0) {
+        if let Err(error) = file.write_all_at(&header.encode(format), 0) {
             self.layout.lock().next += 1;
             // The file is empty. If it cannot be removed either, the next start finds it unreadable and without chunks.
             let _ = self.files.remove(&path);
@@ -238,8 +314,9 @@ impl Disk {
         let mut layout = self.layout.lock();
         layout.next += 1;
         layout.extents.insert(number, Extent::new(EXTENT_HEADER_BYTES));
-        layout.active = Some(ActiveExtent {
+        layout.active[lane as usize] = Some(ActiveExtent {
             number,
+            format,
             nonce: header.nonce,
             file,
             write_lock: Arc::default(),

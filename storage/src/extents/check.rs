@@ -1,7 +1,7 @@
 //! Checks the chunks of one extent for the scrub. It reads the file from front to back, dead records too, so that a hard disk need not seek.
 //!
 //! # Invariants
-//! - Every chunk that is in the extent from the first step to the last is compared with its hash. One that the reading has missed or found
+//! - Every chunk that is in the extent from the first step to the last is compared with its hash, and every piece with its checksum. One that the reading has missed or found
 //!   damaged is read again by itself, and dropped if it is damaged.
 
 use std::collections::BTreeSet;
@@ -10,9 +10,10 @@ use std::sync::Arc;
 
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
+use gossamer_records::placement::{Form, PieceId};
 use gossamer_world::File;
 
-use super::record::{EXTENT_HEADER_BYTES, RECORD_HEADER_BYTES};
+use super::record::{EXTENT_HEADER_BYTES, RECORD_HEADER_BYTES, is_intact};
 use super::scan::Scan;
 use super::table::Extent;
 use super::walk::live_records;
@@ -26,13 +27,15 @@ const STEP_RECORDS: usize = 256;
 pub(crate) struct ExtentCheck {
     number: u64,
     stage: Stage,
+    /// The intact pieces of parity that were read. Only their chunks show that they are right.
+    pub(crate) parity: Vec<(Hash, PieceId)>,
 }
 
 enum Stage {
     Unopened,
     Reading(Reading),
     /// These chunks remain to be read one by one, the last first.
-    Rereading(Vec<Hash>),
+    Rereading(Vec<(Hash, Form)>),
 }
 
 /// The progress through the file.
@@ -50,7 +53,7 @@ struct Reading {
 
 impl ExtentCheck {
     pub(crate) fn new(number: u64) -> Self {
-        ExtentCheck { number, stage: Stage::Unopened }
+        ExtentCheck { number, stage: Stage::Unopened, parity: Vec::new() }
     }
 
     /// Takes one small step. Returns the number of bytes that it has read, or `None` at the end.
@@ -68,7 +71,7 @@ impl ExtentCheck {
             }
             Stage::Reading(reading) if reading.offset < reading.extent.end => {
                 let before = reading.offset;
-                match reading.advance(chunks, self.number) {
+                match reading.advance(chunks, self.number, &mut self.parity) {
                     Ok(()) => return Ok(Some(reading.offset - before)),
                     Err(ChunkError::Io(_)) => reading.give_up(),
                     Err(error) => return Err(error),
@@ -85,7 +88,7 @@ impl ExtentCheck {
                 Ok(Some(0))
             }
             Stage::Rereading(hashes) => {
-                hashes.pop().map(|hash| reread(chunks, self.number, &hash)).transpose()
+                hashes.pop().map(|(hash, form)| reread(chunks, self.number, &hash, form)).transpose()
             }
         }
     }
@@ -108,7 +111,12 @@ impl Reading {
         }))
     }
 
-    fn advance(&mut self, chunks: &Chunks, number: u64) -> Result<(), ChunkError> {
+    fn advance(
+        &mut self,
+        chunks: &Chunks,
+        number: u64,
+        parity: &mut Vec<(Hash, PieceId)>,
+    ) -> Result<(), ChunkError> {
         let until = self.extent.end.min(self.offset + STEP_BYTES);
         let mut scan = Scan::new(&*self.file, number, self.nonce, self.offset)?;
         for _ in 0..STEP_RECORDS {
@@ -117,8 +125,9 @@ impl Reading {
                 break;
             };
             let payload = self.file.read_new(at.length as usize, at.offset + RECORD_HEADER_BYTES as u64)?;
-            if at.offset < self.extent.end && chunks.index.locate(&hash)? == Some(at) {
-                if Hash::of(&payload) == hash {
+            if at.offset < self.extent.end && chunks.index.held(&hash)?.contains(&at) {
+                if is_intact(&hash, at.form, &payload.into()) {
+                    parity.extend(at.form.piece().filter(|id| id.is_parity()).map(|id| (hash, id)));
                     self.intact.insert(at.offset);
                     self.intact_bytes += at.span();
                 } else {
@@ -148,15 +157,15 @@ fn list_unchecked(
 ) -> Result<Stage, ChunkError> {
     let records = live_records(chunks, number, extent.live)?;
     let unchecked = records.into_iter().rev().filter(|(_, at)| !intact.contains(&at.offset));
-    Ok(Stage::Rereading(unchecked.map(|(hash, _)| hash).collect()))
+    Ok(Stage::Rereading(unchecked.map(|(hash, at)| (hash, at.form)).collect()))
 }
 
 /// Reads a chunk from the disk. A damaged one is dropped, and repair fetches it. Returns the number of bytes read.
-fn reread(chunks: &Chunks, number: u64, hash: &Hash) -> Result<u64, ChunkError> {
-    if chunks.index.locate(hash)?.is_none_or(|at| at.extent != number) {
+fn reread(chunks: &Chunks, number: u64, hash: &Hash, form: Form) -> Result<u64, ChunkError> {
+    if chunks.index.locate_form(hash, form)?.is_none_or(|at| at.extent != number) {
         return Ok(0);
     }
-    match chunks.get_from_disk(hash) {
+    match chunks.get_from_disk(hash, form) {
         Ok(data) => Ok(data.map_or(0, |data| data.len() as u64)),
         // Already logged and counted.
         Err(ChunkError::Corrupt(_)) => Ok(0),

@@ -9,16 +9,17 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
-use gossamer_records::hash::Hash;
+use gossamer_records::placement::Form;
 use gossamer_world::File;
 use gossamer_world::files::Mode;
 
-use super::append::{AppendedRecord, Layout};
+use super::append::{AppendedRecord, Lane, Layout, NewRecord};
 use super::bundle::mark_changed;
 use super::disk::Disk;
 use super::disk_set::Pool;
 use super::index::Copied;
 use super::lock::yield_lock;
+use super::record::is_intact;
 use super::scan::Records;
 use super::space::Urgency;
 use super::table::{Extent, WHOLE_SHARE};
@@ -126,8 +127,8 @@ fn choose(chunks: &Chunks, disk: &Disk, urgency: Urgency, budget: u64) -> Option
     let mut layout = guard.lock_layout(disk);
     let is_sparse = |extent: &Extent| urgency.takes(extent) && extent.blocked_by <= budget;
     // Closed before anything is copied into it, which would then have to be copied again.
-    if urgency != Urgency::Relaxed && layout.active().as_ref().is_some_and(is_sparse) {
-        layout.close_active();
+    if urgency != Urgency::Relaxed {
+        layout.close_active_if(is_sparse);
     }
     layout.extents.rank_changed();
     let best = best_candidate(&layout, urgency, budget)?;
@@ -183,19 +184,24 @@ fn copy(
     for (hash, from) in records {
         chunks.disks.check()?;
         // Asking the index where it is would read a random page for each chunk. If it was freed meanwhile, its copy is dead space.
-        let whole =
-            chunks.disks.read_record(&hash, &from).ok().flatten().filter(|data| Hash::of(data) == hash);
-        let Some(data) = whole.map_or_else(|| chunks.get_if_whole(&hash), |data| Ok(Some(data)))? else {
+        let read = chunks.disks.read_record(&hash, &from).ok().flatten();
+        let intact = read.filter(|data| is_intact(&hash, from.form, data));
+        let Some(data) =
+            intact.map_or_else(|| chunks.get_if_intact(&hash, from.form), |data| Ok(Some(data)))?
+        else {
             // The record is damaged, and its chunk has been dropped or freed.
             continue;
         };
+        let is_passing =
+            from.form == Form::Whole && chunks.index.has_parity() && chunks.index.is_surplus(&hash)?;
+        let new = NewRecord::new(from.form, &data, if is_passing { Lane::Passing } else { Lane::Lasting });
         let (disk, AppendedRecord(to)) = match to {
             Destination::Same(disk) => {
                 // Only counts the bytes, because this purpose is never refused.
                 let _ = disk.space.try_claim(from.span(), Purpose::Apply)?;
-                (disk.clone(), disk.append(&hash, &data)?)
+                (disk.clone(), disk.append(&hash, new)?)
             }
-            Destination::OtherDisks => chunks.space.place(&hash, &data, Purpose::Repair)?,
+            Destination::OtherDisks => chunks.space.place(&hash, new, Purpose::Repair)?,
         };
         copies.push(Copied { hash, from, to, disk });
     }
@@ -215,9 +221,7 @@ pub(crate) fn is_draining(chunks: &Chunks) -> bool {
 fn drain_one(chunks: &Chunks, disk: &Disk) -> Result<bool, ChunkError> {
     let guard = chunks.index.lock();
     let mut layout = guard.lock_layout(disk);
-    if layout.active().is_some_and(|active| active.large > 0 || !disk.is_folder()) {
-        layout.close_active();
-    }
+    layout.close_active_if(|active| active.large > 0 || !disk.is_folder());
     if layout.large() == 0 {
         return Ok(false);
     }

@@ -270,14 +270,21 @@ impl DiskSet {
     pub(super) fn read_record(&self, hash: &Hash, at: &Location) -> io::Result<Option<Bytes>> {
         let file = self.file(at.extent)?;
         let record = Bytes::from(file.read_new(RECORD_HEADER_BYTES + at.length as usize, at.offset)?);
-        Ok(record::is_record_of(&record, hash, at.length).then(|| record.slice(RECORD_HEADER_BYTES..)))
+        Ok(record::is_record_of(&record, hash, at.form, at.length)
+            .then(|| record.slice(RECORD_HEADER_BYTES..)))
     }
 
     /// Tries to keep a rebuild of the index from finding a damaged record. Its replacement may go to another disk, and nothing would
     /// tell which of the two is the later one.
     pub(super) fn void_damaged(&self, at: &Location) {
-        if self.large_pool() == Pool::Large
-            && let Ok(disk) = self.disk_of(at.extent)
+        if self.large_pool() == Pool::Large {
+            self.void(at);
+        }
+    }
+
+    /// Tries to keep a rebuild of the index from finding this record.
+    pub(super) fn void(&self, at: &Location) {
+        if let Ok(disk) = self.disk_of(at.extent)
             && let Err(error) = disk.void(at).and_then(|()| mark_changed(self, &disk, at.extent))
         {
             tracing::debug!(%error, extent = at.extent, "a damaged record stays");

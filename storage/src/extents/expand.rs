@@ -1,6 +1,7 @@
 //! Reads the hash lists of large files, so that the index can add or remove their references.
 
 use gossamer_records::hash::Hash;
+use gossamer_records::placement::Form;
 
 use super::lock::yield_lock;
 use super::{ChunkError, Chunks, Owner, rows};
@@ -17,7 +18,7 @@ pub(crate) fn expand(chunks: &Chunks) -> Result<usize, ChunkError> {
 }
 
 fn process_list(chunks: &Chunks, owner: Owner, list: &Hash) -> Result<bool, ChunkError> {
-    let Some(content) = chunks.get_if_whole(list)? else {
+    let Some(content) = chunks.get_if_intact(list, Form::Whole)? else {
         return Ok(chunks.index.is_being_dereferenced(owner, list)?
             && chunks.index.dereference_lost_list(owner, list)?);
     };

@@ -3,9 +3,9 @@
 //!
 //! | bytes | little-endian |
 //! | --- | --- |
-//! | 8 | magic `GOSSINV1` |
+//! | 8 | magic `GOSSINV1`, or `GOSSINV2` if the extent has pieces |
 //! | 8, 8, 8 | number, nonce and length of the extent |
-//! | 32, 8, 4 for each record | hash, offset, length of the payload |
+//! | 32, 8, 3, 1 for each record | hash, offset, length of the payload, form |
 //! | 4 | CRC-32 of all before |
 //!
 //! # Invariants
@@ -18,6 +18,7 @@ use std::io;
 use bytes::{Buf, BufMut};
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
+use gossamer_records::placement::Form;
 use gossamer_world::files::Mode;
 
 use super::ChunkError;
@@ -28,7 +29,9 @@ use super::record::{EXTENT_HEADER_BYTES, ExtentHeader, Location};
 use super::scan::Records;
 
 const MAGIC: &[u8; 8] = b"GOSSINV1";
-const ENTRY_BYTES: usize = Hash::BYTES + 8 + 4;
+const MAGIC_WITH_PIECES: &[u8; 8] = b"GOSSINV2";
+const LENGTH_BYTES: usize = 3;
+const ENTRY_BYTES: usize = Hash::BYTES + 8 + LENGTH_BYTES + 1;
 
 /// Writes one inventory that is lacking. Returns false if there is none to write, or no room for it. Must not run beside compaction.
 pub fn take_inventory(disks: &DiskSet) -> Result<bool, ChunkError> {
@@ -120,15 +123,18 @@ impl Disk {
 }
 
 fn head(header: &ExtentHeader, length: u64) -> Vec<u8> {
-    [*MAGIC, header.number.to_le_bytes(), header.nonce.to_le_bytes(), length.to_le_bytes()].concat()
+    [header.number.to_le_bytes(), header.nonce.to_le_bytes(), length.to_le_bytes()].concat()
 }
 
 pub(super) fn encode(header: &ExtentHeader, length: u64, records: &Records) -> Vec<u8> {
-    let mut bytes = head(header, length);
+    let has_pieces = records.iter().any(|(_, at)| at.form != Form::Whole);
+    let mut bytes = if has_pieces { MAGIC_WITH_PIECES } else { MAGIC }.to_vec();
+    bytes.extend(head(header, length));
     for (hash, at) in records {
         bytes.put_slice(hash.as_bytes());
         bytes.put_u64_le(at.offset);
-        bytes.put_u32_le(at.length);
+        bytes.put_uint_le(at.length.into(), LENGTH_BYTES);
+        bytes.put_u8(at.form.encode());
     }
     bytes.put_u32_le(crc32fast::hash(&bytes));
     bytes
@@ -137,14 +143,17 @@ pub(super) fn encode(header: &ExtentHeader, length: u64, records: &Records) -> V
 /// Returns the records, if these bytes are the whole inventory of the extent with this header and length.
 pub(super) fn decode(bytes: &[u8], slot: Slot, header: &ExtentHeader, length: u64) -> Option<Records> {
     let (checked, crc) = bytes.split_last_chunk()?;
-    let (entries, rest) = checked.strip_prefix(&head(header, length)[..])?.as_chunks::<ENTRY_BYTES>();
+    let listed = checked.strip_prefix(MAGIC).or_else(|| checked.strip_prefix(MAGIC_WITH_PIECES))?;
+    let (entries, rest) = listed.strip_prefix(&head(header, length)[..])?.as_chunks::<ENTRY_BYTES>();
     if crc32fast::hash(checked) != u32::from_le_bytes(*crc) || !rest.is_empty() {
         return None;
     }
     let extent = slot.extent(header.number);
     let record = |entry: &[u8; ENTRY_BYTES]| {
         let (hash, mut place) = entry.split_at(Hash::BYTES);
-        let at = Location { extent, offset: place.get_u64_le(), length: place.get_u32_le() };
+        let offset = place.get_u64_le();
+        let payload_length = place.get_uint_le(LENGTH_BYTES) as u32;
+        let at = Location { extent, offset, length: payload_length, form: Form::decode(place.get_u8())? };
         let is_within = at.offset < length && at.end() <= length && at.length as usize <= CHUNK_BYTES;
         is_within.then_some((Hash::try_from(hash).ok()?, at))
     };
@@ -169,7 +178,9 @@ mod tests {
             let header = ExtentHeader { number: seed, nonce: random.random(), durable_below: 0 };
             let (mut records, mut length) = (Records::new(), EXTENT_HEADER_BYTES);
             for _ in 0..seed {
-                let at = Location { extent: seed, offset: length, length: random.random_range(1..=1 << 20) };
+                let form = Form::decode(random.random_range(0x20..0x28)).unwrap_or(Form::Whole);
+                let at =
+                    Location { extent: seed, offset: length, length: random.random_range(1..=1 << 20), form };
                 records.push((Hash::of(&length.to_le_bytes()), at));
                 length += at.span();
             }
@@ -183,7 +194,10 @@ mod tests {
                 assert_eq!(decode(&flipped, &header, length), None);
                 assert_eq!(decode(&bytes[..at], &header, length), None);
             }
-            records.push((Hash::of(b""), Location { extent: seed, offset: u64::MAX, length: 1 }));
+            records.push((
+                Hash::of(b""),
+                Location { extent: seed, offset: u64::MAX, length: 1, form: Form::Whole },
+            ));
             assert_eq!(decode(&encode(&header, length, &records), &header, length), None);
         }
     }

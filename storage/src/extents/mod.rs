@@ -4,7 +4,7 @@
 //! [`Space`] uses [`Index`], which uses [`DiskSet`]. [`Chunks`] and the jobs use all three, and no part calls upwards.
 //! - [`record`]: the format of an extent; [`scan`]: finds records without an index; [`search`]: in extents that are not open;
 //!   [`walk`]: lists those of an extent
-//! - [`rows`]: keys and values; [`lock`]: serializes changes of rows; [`refused`]: log entries whose bytes did not fit on the disk
+//! - [`rows`]: keys and values; [`held`]: the records of one chunk; [`lock`]: serializes changes of rows; [`refused`]: log entries whose bytes did not fit on the disk
 //! - [`disk`]: one directory of extents; [`append`], [`small`]: write records; [`sync`]: makes them durable; [`handles`]: open files;
 //!   [`account`]: its free space; [`reserve`]: how much has to stay free; [`table`]: the sizes of its extents, and which need work
 //! - [`disk_set`]: chunk disks come and go; [`probe`]: whether the data folder takes a file now
@@ -13,6 +13,7 @@
 //! - [`index`]: where the chunks are, and which are needed
 //! - [`space`]: which disk takes a write, or why none does
 //! - [`access`]: put, get, pin; [`payload`]: the bytes of a chunk in their file; [`arriving`]: waits for chunks that other nodes forward without being asked
+//! - [`pieces`]: the same for pieces of chunks
 //! - jobs: [`mod@expand`] hash lists; [`free`] chunks after a Collect; [`compact`] extents and drain disks; [`check`] them for scrub
 //!
 //! # Invariants
@@ -41,11 +42,13 @@ mod disk_set;
 mod expand;
 pub(crate) mod free;
 mod handles;
+mod held;
 mod index;
 mod inventory;
 mod lock;
 mod names;
 mod payload;
+mod pieces;
 mod probe;
 mod record;
 mod refused;
@@ -81,10 +84,11 @@ pub(crate) use disk_set::ChunkDisk;
 pub use disk_set::{DiskMark, DiskSet};
 pub(crate) use expand::expand;
 pub use index::{BackupHold, BulkRefusal, BulkSpace, Healing, Index, IndexGuard, LockedIndex, Provision};
-pub(crate) use index::{PendingDrop, attach, forget_disks};
+pub(crate) use index::{OwnForm, PendingDrop, PendingDrops, attach, forget_disks, suffices};
 pub use inventory::take_inventory;
 pub use payload::Payload;
-pub use search::absent_from;
+pub use pieces::Pieces;
+pub use search::{StoredForms, absent_from, find_forms};
 pub(crate) use space::Urgency;
 pub use space::{Filling, Outlook, Reservations, Shortfall, Space, UndoAccount};
 pub(crate) use walk::surplus_in;
@@ -197,6 +201,8 @@ pub enum Purpose {
     Reserved,
     /// Fetched because the chunk was missing. Respects the reserve.
     Repair,
+    /// A piece that is about to replace its whole copy. May use most of the reserve.
+    Replace,
     /// Bytes from a log entry, or chunks that are needed to free others. May use the reserve.
     Apply,
 }

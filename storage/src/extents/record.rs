@@ -11,15 +11,23 @@
 //! | 32 | extents below this number were durable when this one began | 44 | [`Checksum`] of the payload, or 0 |
 //! | 60 | CRC-32 of bytes 0..60 | 48 | payload |
 //!
+//! The magic of a whole chunk is `GChk`. That of a piece is `GPc` and the byte of its form; its hash is that of the chunk, and its payload
+//! has a [head](crate::parity::PieceHead) with a checksum of its own. Only extents of format 2 have pieces.
+//!
 //! Because of the nonce, a record header that a user has stored as the content of a file is never taken for a real one.
 
-use bytes::Buf;
+use bytes::{Buf, Bytes};
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::{CHUNK_BYTES, INLINE_BYTES};
+use gossamer_records::placement::Form;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-/// The format that this program writes, and the newest that it reads.
-pub(super) const FORMAT: u32 = 1;
+use crate::parity::Piece;
+
+/// The format of an extent without pieces, which every release reads.
+pub(super) const PLAIN_FORMAT: u32 = 1;
+/// The format of an extent that may have pieces, and the newest that this program reads.
+pub(super) const FORMAT: u32 = 2;
 /// Number of bytes before the first record: two copies of the header, so that no single damaged byte costs a whole extent.
 pub(super) const EXTENT_HEADER_BYTES: u64 = 128;
 /// Number of bytes before a payload.
@@ -27,6 +35,7 @@ pub(super) const RECORD_HEADER_BYTES: usize = 48;
 
 const EXTENT_MAGIC: &[u8; 8] = b"GOSSEXT\n";
 const RECORD_MAGIC: [u8; 4] = *b"GChk";
+const PIECE_MAGIC: [u8; 3] = *b"GPc";
 /// Replaces the magic of a record whose payload did not reach the disk completely, so that it no longer counts as a record.
 pub(super) const VOID_MAGIC: [u8; 4] = *b"Void";
 const HEADER_COPY_BYTES: usize = 64;
@@ -72,6 +81,7 @@ pub(super) struct Location {
     pub(super) offset: u64,
     /// Length of the payload in bytes.
     pub(super) length: u32,
+    pub(super) form: Form,
 }
 
 impl Location {
@@ -87,7 +97,7 @@ impl Location {
 
     /// Whether a chunk disk may have this record.
     pub(super) fn is_large(&self) -> bool {
-        self.length as usize > INLINE_BYTES
+        is_large(self.form, self.length as usize)
     }
 
     /// Returns the end of the payload.
@@ -96,12 +106,40 @@ impl Location {
     }
 }
 
+/// Whether a record with this payload counts as bulk, and may be on a chunk disk.
+pub(super) fn is_large(form: Form, length: usize) -> bool {
+    form != Form::Whole || length > INLINE_BYTES
+}
+
+/// Whether a payload is this form of the chunk, unchanged: by its hash, or by the checksum of a piece.
+pub(super) fn is_intact(hash: &Hash, form: Form, payload: &Bytes) -> bool {
+    match form {
+        Form::Whole => Hash::of(payload) == *hash,
+        Form::Piece(id) => {
+            Piece::parse(payload).is_some_and(|piece| piece.head().id == id && piece.is_intact(hash))
+        }
+    }
+}
+
+fn magic_of(form: Form) -> [u8; 4] {
+    let [first, second, third] = PIECE_MAGIC;
+    if form == Form::Whole { RECORD_MAGIC } else { [first, second, third, form.encode()] }
+}
+
+/// Returns the form, if these bytes begin with the magic of a record.
+fn read_magic(bytes: &[u8]) -> Option<Form> {
+    if bytes.starts_with(&RECORD_MAGIC) {
+        return Some(Form::Whole);
+    }
+    Form::decode(*bytes.strip_prefix(&PIECE_MAGIC)?.first()?).filter(|form| *form != Form::Whole)
+}
+
 impl ExtentHeader {
     /// Encodes the two copies of the header.
-    pub(super) fn encode(&self) -> [u8; EXTENT_HEADER_BYTES as usize] {
+    pub(super) fn encode(&self, format: u32) -> [u8; EXTENT_HEADER_BYTES as usize] {
         let mut copy = [0; HEADER_COPY_BYTES];
         copy[..8].copy_from_slice(EXTENT_MAGIC);
-        copy[8..12].copy_from_slice(&FORMAT.to_le_bytes());
+        copy[8..12].copy_from_slice(&format.to_le_bytes());
         copy[16..24].copy_from_slice(&self.number.to_le_bytes());
         copy[24..32].copy_from_slice(&self.nonce.to_le_bytes());
         copy[32..40].copy_from_slice(&self.durable_below.to_le_bytes());
@@ -137,11 +175,12 @@ impl ExtentHeader {
 pub(super) fn encode_record(
     nonce: u64,
     hash: &Hash,
+    form: Form,
     length: u32,
     checksum: Checksum,
 ) -> [u8; RECORD_HEADER_BYTES] {
     let mut header = [0; RECORD_HEADER_BYTES];
-    header[..4].copy_from_slice(&RECORD_MAGIC);
+    header[..4].copy_from_slice(&magic_of(form));
     header[4..8].copy_from_slice(&length.to_le_bytes());
     header[8..40].copy_from_slice(hash.as_bytes());
     let crc = record_crc(nonce, &header);
@@ -150,20 +189,21 @@ pub(super) fn encode_record(
     header
 }
 
-/// Returns hash and payload length if these bytes, at least [`RECORD_HEADER_BYTES`], begin with a valid record header of the extent with
+/// Returns hash, form and payload length if these bytes, at least [`RECORD_HEADER_BYTES`], begin with a valid record header of the extent with
 /// this nonce.
-pub(super) fn decode_record(nonce: u64, header: &[u8]) -> Option<(Hash, u32)> {
-    if header[..4] != RECORD_MAGIC || number32(header, 40) != record_crc(nonce, header) {
+pub(super) fn decode_record(nonce: u64, header: &[u8]) -> Option<(Hash, Form, u32)> {
+    let form = read_magic(header)?;
+    if number32(header, 40) != record_crc(nonce, header) {
         return None;
     }
     let length = number32(header, 4);
     let hash = Hash::try_from(&header[8..40]).ok()?;
-    (length as usize <= CHUNK_BYTES).then_some((hash, length))
+    (length as usize <= CHUNK_BYTES).then_some((hash, form, length))
 }
 
 /// Returns whether these bytes begin the record of this chunk. Needs no nonce, because the index has already confirmed that it is a record.
-pub(super) fn is_record_of(header: &[u8], hash: &Hash, length: u32) -> bool {
-    header[..4] == RECORD_MAGIC && number32(header, 4) == length && header[8..40] == hash.as_bytes()[..]
+pub(super) fn is_record_of(header: &[u8], hash: &Hash, form: Form, length: u32) -> bool {
+    header[..4] == magic_of(form) && number32(header, 4) == length && header[8..40] == hash.as_bytes()[..]
 }
 
 /// Returns whether header and checksum of this record both say that its payload has this hash.
@@ -171,13 +211,13 @@ pub(super) fn confirms(record: &[u8], hash: &Hash) -> bool {
     let (header, payload) = record.split_at(RECORD_HEADER_BYTES);
     let stored = Checksum(number32(header, CHECKSUM_AT));
     stored != Checksum::ABSENT
-        && is_record_of(header, hash, payload.len() as u32)
+        && is_record_of(header, hash, Form::Whole, payload.len() as u32)
         && stored == Checksum::of(hash, payload)
 }
 
 /// Returns whether a record header can begin with these bytes: a quick check before the checksum.
 pub(super) fn may_begin_record(bytes: &[u8]) -> bool {
-    bytes.starts_with(&RECORD_MAGIC)
+    read_magic(bytes).is_some()
 }
 
 fn record_crc(nonce: u64, header: &[u8]) -> u32 {
@@ -203,9 +243,9 @@ mod tests {
     fn one_bad_byte_never_costs_an_extent_and_never_forges_a_record() {
         let header = ExtentHeader { number: 7, nonce: 0x1234_5678_9abc, durable_below: 3 };
         let hash = Hash::of(b"content");
-        let record = encode_record(header.nonce, &hash, 7, Checksum::ABSENT);
+        let record = encode_record(header.nonce, &hash, Form::Whole, 7, Checksum::ABSENT);
         for at in 0..EXTENT_HEADER_BYTES as usize {
-            let mut bytes = header.encode();
+            let mut bytes = header.encode(FORMAT);
             bytes[at] ^= 1;
             assert_eq!(ExtentHeader::decode(&bytes), DecodedHeader::Known(header), "byte {at}");
         }
@@ -214,16 +254,18 @@ mod tests {
             bytes[at] ^= 1;
             assert_eq!(decode_record(header.nonce, &bytes), None, "byte {at}");
         }
-        assert_eq!(decode_record(header.nonce, &record), Some((hash, 7)));
+        assert_eq!(decode_record(header.nonce, &record), Some((hash, Form::Whole, 7)));
         assert_eq!(decode_record(header.nonce + 1, &record), None, "a record of another extent");
-        let longest = [0, 1].map(|more| encode_record(5, &hash, CHUNK_BYTES as u32 + more, Checksum::ABSENT));
+        let longest = [0, 1]
+            .map(|more| encode_record(5, &hash, Form::Whole, CHUNK_BYTES as u32 + more, Checksum::ABSENT));
         assert_eq!(longest.map(|record| decode_record(5, &record).is_some()), [true, false]);
     }
 
     #[test]
     fn a_checksum_confirms_only_its_own_chunk() {
         let (hash, other) = (Hash::of(b"content"), Hash::of(b"another"));
-        let record = |hash, checksum| [&encode_record(1, hash, 7, checksum)[..], b"content"].concat();
+        let record =
+            |hash, checksum| [&encode_record(1, hash, Form::Whole, 7, checksum)[..], b"content"].concat();
         let checksum = Checksum::of(&hash, b"content");
         let whole = record(&hash, checksum);
         assert!(confirms(&whole, &hash));

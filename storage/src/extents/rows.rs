@@ -2,12 +2,12 @@
 //!
 //! | key | value | |
 //! | --- | --- | --- |
-//! | `L` hash | extent, offset, length | location of a chunk |
+//! | `L` hash | extent, offset, length and form of each record | [where a chunk is](super::held) |
 //! | `R` hash version ordinal | length, if the reference is bulk | a record names this chunk |
 //! | `U` hash | collect number | the chunk is held, and no record names it |
 //! | `D` hash | | the chunk has lost a reference, and may need a U row |
-//! | `M` hash | length, flags: 1 damaged, 2 bulk | the chunk is wanted, but not held or not yet durable |
-//! | `S` hash | bytes | the chunk is named and held, but not wanted |
+//! | `M` hash | length, flags: 1 damaged, 2 bulk, 4 moving, 16 times K | the chunk is wanted, but not held or not yet durable |
+//! | `S` hash | bytes, and any of an uncut piece | the chunk is named, and held in a form that is not wanted |
 //! | `X` version ordinal hash | kind, position | a hash list whose references have to be added or removed |
 //! | `W` | extent, offset | every record before this offset is in the index |
 //! | `W` slot | extent, offset | the same for a chunk disk |
@@ -17,11 +17,12 @@
 use bytes::{BufMut, Bytes, BytesMut};
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
+use gossamer_records::placement::Form;
 
 use super::Owner;
 use super::disk::Slot;
-use super::record::Location;
 use crate::kv::backend::BackendError;
+use crate::parity::HEAD_BYTES;
 
 pub(super) const COLLECT_KEY: Bytes = Bytes::from_static(b"C");
 
@@ -41,12 +42,40 @@ pub(super) struct Missing {
     pub(super) bad: bool,
     /// Whether only its assignees store it.
     pub(super) is_bulk: bool,
+    /// Whether it is as safe as before, in the forms that an earlier placement asked for.
+    pub(super) is_moving: bool,
+    /// K, if a piece is wanted, or else 0.
+    pub(super) data_pieces: u8,
+}
+
+/// What a node holds of a named chunk, beyond what it has to.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Surplus {
+    pub(super) bytes: u64,
+    /// Of the piece that has to be cut before the whole copy can go.
+    pub(super) uncut_bytes: u64,
+}
+
+/// Returns the length of the payload of a chunk's form.
+pub(super) fn payload_length(form: Form, chunk_length: u32) -> u32 {
+    form.piece().map_or(chunk_length, |id| chunk_length.div_ceil(id.data_pieces() as u32) + HEAD_BYTES as u32)
 }
 
 impl Missing {
     /// Describes a chunk that was never held. A chunk has at most [`CHUNK_BYTES`].
     pub(super) fn new(length: usize) -> Self {
-        Missing { length: length.min(CHUNK_BYTES) as u32, bad: false, is_bulk: false }
+        Missing {
+            length: length.min(CHUNK_BYTES) as u32,
+            bad: false,
+            is_bulk: false,
+            is_moving: false,
+            data_pieces: 0,
+        }
+    }
+
+    /// Returns the most bytes that the wanted form takes.
+    pub(super) fn bytes(&self) -> u64 {
+        self.length.div_ceil(self.data_pieces.max(1).into()).into()
     }
 }
 
@@ -121,26 +150,30 @@ pub(super) fn read_number(value: &[u8]) -> Result<u64, BackendError> {
     value.try_into().map(u64::from_be_bytes).map_err(|_| broken("a number"))
 }
 
-pub(super) fn location(at: &Location) -> Bytes {
-    let mut value = BytesMut::with_capacity(20);
-    value.put_u64(at.extent);
-    value.put_u64(at.offset);
-    value.put_u32(at.length);
-    value.freeze()
+pub(super) fn surplus(surplus: Surplus) -> Bytes {
+    match surplus.uncut_bytes {
+        0 => number(surplus.bytes),
+        uncut_bytes => [surplus.bytes.to_be_bytes(), uncut_bytes.to_be_bytes()].concat().into(),
+    }
 }
 
-pub(super) fn read_location(value: &[u8]) -> Result<Location, BackendError> {
-    if value.len() != 20 {
-        return Err(broken("a location"));
-    }
-    let length = value[16..].try_into().map(u32::from_be_bytes).map_err(|_| broken("a location"))?;
-    Ok(Location { extent: read_number(&value[..8])?, offset: read_number(&value[8..16])?, length })
+pub(super) fn read_surplus(value: &[u8]) -> Result<Surplus, BackendError> {
+    let (bytes, uncut) = value.split_at_checked(8).ok_or_else(|| broken("surplus"))?;
+    Ok(Surplus {
+        bytes: read_number(bytes)?,
+        uncut_bytes: if uncut.is_empty() { 0 } else { read_number(uncut)? },
+    })
 }
 
 pub(super) fn missing(chunk: Missing) -> Bytes {
     let mut value = BytesMut::with_capacity(5);
     value.put_u32(chunk.length);
-    value.put_u8(u8::from(chunk.bad) | u8::from(chunk.is_bulk) << 1);
+    value.put_u8(
+        u8::from(chunk.bad)
+            | u8::from(chunk.is_bulk) << 1
+            | u8::from(chunk.is_moving) << 2
+            | chunk.data_pieces << 4,
+    );
     value.freeze()
 }
 
@@ -151,7 +184,13 @@ pub(super) fn read_missing(value: &[u8]) -> Result<Missing, BackendError> {
     }
     let (flags, length) = value.split_last().ok_or_else(|| broken("a missing chunk"))?;
     let length = length.try_into().map(u32::from_be_bytes).map_err(|_| broken("a missing chunk"))?;
-    Ok(Missing { length, bad: flags & 1 != 0, is_bulk: flags & 2 != 0 })
+    Ok(Missing {
+        length,
+        bad: flags & 1 != 0,
+        is_bulk: flags & 2 != 0,
+        is_moving: flags & 4 != 0,
+        data_pieces: flags >> 4,
+    })
 }
 
 /// Returns the value of an R row.

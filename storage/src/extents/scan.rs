@@ -49,8 +49,8 @@ impl<'a> Scan<'a> {
         let mut header = [0; RECORD_HEADER_BYTES];
         while self.at + RECORD_HEADER_BYTES as u64 <= self.end {
             self.file.read_exact_at(&mut header, self.at)?;
-            if let Some((hash, length)) = record::decode_record(self.nonce, &header) {
-                let location = Location { extent: self.extent, offset: self.at, length };
+            if let Some((hash, form, length)) = record::decode_record(self.nonce, &header) {
+                let location = Location { extent: self.extent, offset: self.at, length, form };
                 if location.end() <= self.end {
                     self.at += location.span();
                     return Ok(Some((hash, location)));

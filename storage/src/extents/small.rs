@@ -4,9 +4,10 @@ use std::io::IoSlice;
 
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
+use gossamer_records::placement::Form;
 
 use super::ChunkError;
-use super::append::{AppendedRecord, ReservedRecord};
+use super::append::{AppendedRecord, Lane, ReservedRecord};
 use super::disk::Disk;
 use super::record::{self, Checksum, Location, RECORD_HEADER_BYTES};
 
@@ -94,7 +95,7 @@ impl Disk {
         let mut run =
             Run { reservations: Vec::with_capacity(chunks.len()), records: Vec::with_capacity(chunks.len()) };
         for (hash, data) in chunks {
-            let reservation = self.reserve(data.len())?;
+            let reservation = self.reserve(Form::Whole, data.len(), Lane::Lasting)?;
             let at = reservation.location;
             appended.push(AppendedRecord(at));
             // The records are not adjacent: a new extent was begun, or a large chunk, which is reserved without the index lock, lies
@@ -102,7 +103,7 @@ impl Disk {
             if run.end().is_some_and(|end| end != (at.extent, at.offset)) {
                 std::mem::take(&mut run).write(self)?;
             }
-            let header = record::encode_record(reservation.nonce, hash, at.length, Checksum::ABSENT);
+            let header = record::encode_record(reservation.nonce, hash, at.form, at.length, Checksum::ABSENT);
             run.records.push((header, data));
             run.reservations.push(reservation);
         }

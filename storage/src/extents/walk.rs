@@ -6,9 +6,10 @@ use gossamer_records::hash::Hash;
 
 use super::disk::is_damage;
 use super::disk_set::DiskSet;
+use super::held::Held;
 use super::record::EXTENT_HEADER_BYTES;
 use super::scan::Records;
-use super::{ChunkError, Chunks, rows};
+use super::{ChunkError, Chunks};
 use crate::kv::backend::BackendError;
 
 /// Returns the records that the index points to, in the order of their offsets. They should have `live` bytes.
@@ -17,7 +18,7 @@ pub(super) fn live_records(chunks: &Chunks, number: u64, live: u64) -> Result<Re
     // In this order, successive rows share a page of the index.
     all.sort_unstable_by_key(|(hash, _)| *hash);
     for (hash, at) in all {
-        if chunks.index.locate(&hash)? == Some(at) {
+        if chunks.index.held(&hash)?.contains(&at) {
             records.push((hash, at));
         }
     }
@@ -69,7 +70,8 @@ fn read_records(disks: &DiskSet, number: u64) -> io::Result<Option<Records>> {
 fn rows_into(chunks: &Chunks, number: u64) -> Result<Records, BackendError> {
     let mut found = Vec::new();
     chunks.index.for_each_row(b'L', |hash, value| {
-        rows::read_location(value).map(|at| found.extend((at.extent == number).then_some((hash, at))))
+        Held::decode(value)
+            .map(|held| found.extend(held.iter().filter(|at| at.extent == number).map(|at| (hash, at))))
     })?;
     Ok(found)
 }

@@ -1,14 +1,22 @@
 //! Finds missing chunks page by page, and forms groups that are fetched together.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::{INLINE_BYTES, PART_CHUNKS, QUESTION_CHUNKS};
 use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep};
 
 use super::Repair;
 use super::order::{MissingChunks, Order, PAGE_CHUNKS};
-use crate::extents::{ChunkError, Chunks};
+use crate::extents::{ChunkError, Chunks, Pieces, expand};
+
+/// How long a conversion waits at least for drops to make room. It waits a second more for each [`SURVEYED_BYTES_PER_SECOND`] of surplus.
+const DROP_PATIENCE: Duration = Duration::from_secs(10);
+/// How much surplus a sweep surely surveys in a second, before it drops any.
+const SURVEYED_BYTES_PER_SECOND: u64 = 10 << 30;
+const ROOM_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Repair {
     /// Passes on all chunks that have to be fetched. Returns how many arrived without being fetched. Ends early if the receiver is gone.
@@ -25,6 +33,9 @@ impl Repair {
             let is_full = page.len() == PAGE_CHUNKS;
             if let Order::Hashes(_) = order {
                 self.backlog.leave_out_ordered(&mut page);
+            } else if self.chunks.index.health().healing().moving > 0 {
+                // A conversion may take days, and nothing is freed while the hash list of a new file waits.
+                arrived += self.fetch_lists().await? + self.blocking(expand).await?;
             }
             let (held, absent) = self.blocking(move |chunks| split_off_held(chunks, page)).await?;
             arrived += self.settle(held).await?;
@@ -50,11 +61,28 @@ impl Repair {
 
     async fn send_groups(&self, mut absent: &[(Hash, usize)], groups: &mpsc::Sender<MissingChunks>) {
         while !absent.is_empty() {
+            if absent[0].1 > INLINE_BYTES {
+                self.await_drops().await;
+            }
             // The group is formed only when the channel has room for it, because the pace may have changed.
             let Ok(permit) = groups.reserve().await else { return };
             let (group, rest) = absent.split_at(group_length(absent, self.pace.bytes()));
             permit.send(group.to_vec());
             absent = rest;
+        }
+    }
+
+    /// Keeps a conversion from taking the room of uploads. It waits rather than skips: a former form can go only once all assignees have
+    /// the same chunk, so they have to keep to one order.
+    async fn await_drops(&self) {
+        let index = &self.chunks.index;
+        let patience = DROP_PATIENCE + Duration::from_secs(index.surplus_bytes() / SURVEYED_BYTES_PER_SECOND);
+        let deadline = Instant::now() + patience;
+        while index.bulk_room().should_await_drops() {
+            if Instant::now() >= deadline {
+                return index.bulk_room().lower_headroom();
+            }
+            sleep(ROOM_POLL_INTERVAL).await;
         }
     }
 }
@@ -63,7 +91,7 @@ impl Repair {
 fn split_off_held(chunks: &Chunks, missing: MissingChunks) -> Result<(Vec<Hash>, MissingChunks), ChunkError> {
     let (mut held, mut absent) = (Vec::new(), MissingChunks::new());
     for (hash, length) in missing {
-        if chunks.has(&hash)? { held.push(hash) } else { absent.push((hash, length)) }
+        if Pieces(chunks).has_sufficient(&hash)? { held.push(hash) } else { absent.push((hash, length)) }
     }
     Ok((held, absent))
 }

@@ -41,6 +41,7 @@ use tokio_util::sync::CancellationToken;
 use super::catalogue::Catalogue;
 use super::extents::Chunks;
 use super::log::Log;
+use super::repair::Source;
 use super::snapshot::Snapshots;
 use mark::Mark;
 use pass::Interruption;
@@ -76,6 +77,8 @@ pub struct Scrub {
     pub log: Log,
     /// Shortens the log to get rid of a damaged segment.
     pub cut: Arc<dyn Cut>,
+    /// Gives the chunks with which parity is compared.
+    pub others: Option<Arc<dyn Source>>,
     /// Receives progress and findings.
     pub progress: Arc<Progress>,
     /// Held during each step, so that the last step ends before [`run`] returns, and so before the files are closed. Only steps on

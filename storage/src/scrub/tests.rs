@@ -103,7 +103,7 @@ impl Machine {
         let snapshots = Snapshots::open(&world, &dir.join("snapshots")).unwrap();
         let (cut, progress) = (Arc::new(Purge(log.clone())), Arc::<Progress>::default());
         let (dir, stepping) = (dir.to_owned(), Arc::default());
-        Scrub { world, dir, catalogue, chunks, snapshots, log, cut, progress, stepping }
+        Scrub { world, dir, catalogue, chunks, snapshots, log, cut, others: None, progress, stepping }
     }
 
     pub(super) fn run(&self, scrub: Scrub) -> Node {

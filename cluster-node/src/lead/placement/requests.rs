@@ -16,9 +16,6 @@ const REMOVAL_ATTEMPTS: usize = 3;
 /// Checks that the cluster can store its files as this value of the setting asks.
 pub(in crate::lead) async fn check_copies(lead: &Lead, value: u64, term: u64) -> Result<(), Unplaced> {
     let copies = Copies::from_setting(value).unwrap_or(Copies::All);
-    if copies.has_parity() {
-        return Err(Unplaced::Refused("this program cannot store parity".to_owned()));
-    }
     let basis = lead.planner.lock().await.basis(lead, term).await?;
     if read_setting(lead) == copies {
         return Ok(());

@@ -7,6 +7,7 @@ use gossamer_proto::limits::{CHUNK_BYTES, HAVE_HASHES, SEAL_PAUSE};
 use gossamer_proto::placement::{Shard, Shards};
 use tokio::time::sleep;
 
+use super::stripes::Group;
 use crate::storage::extents::{ChunkError, Chunks};
 use crate::write::WriteContext;
 use crate::write::pin::PinError;
@@ -36,6 +37,16 @@ pub(super) struct Stock {
     pub(super) unnamed: BTreeMap<Shard, u64>,
 }
 
+/// All chunks of a file.
+pub(super) struct Listing {
+    /// The Collect number before the look-up.
+    pub(super) collect_number: u64,
+    /// The number of chunks in the content.
+    pub(super) length: u64,
+    /// Each once, in the order of the file.
+    pub(super) chunks: Vec<(Hash, Group)>,
+}
+
 impl Stock {
     /// The most that the unnamed chunks of some shards may take.
     pub(super) fn unnamed_bytes(&self, is_counted: impl Fn(Shard) -> bool) -> u64 {
@@ -56,6 +67,35 @@ impl Content {
             Ok(stock)
         };
         context.blocking(secure).await
+    }
+
+    /// Lists the chunks, and finds out which of them a record names already. `None` if a hash list is missing.
+    pub(super) async fn list(&self, context: &WriteContext) -> Result<Option<Listing>, PinError> {
+        let content = self.clone();
+        let node = context.node.clone();
+        context.blocking(move || content.read_listing(&node.chunks, node.catalogue.collect_number())).await
+    }
+
+    fn read_listing(&self, chunks: &Chunks, collect_number: u64) -> Result<Option<Listing>, PinError> {
+        let mut hashes = if self.depth == 0 { self.hashes.clone() } else { Vec::new() };
+        for list in self.hashes.iter().filter(|_| self.depth > 0) {
+            match chunks.get_checked(list) {
+                Ok(Some(bytes)) => {
+                    hashes.extend(Hash::list(&bytes).map_err(|error| PinError::List(*list, error))?)
+                }
+                Ok(None) | Err(ChunkError::Corrupt(_)) => return Ok(None),
+                Err(error) => return Err(error.into()),
+            }
+        }
+        let mut listing = Listing { collect_number, length: hashes.len() as u64, chunks: Vec::new() };
+        // Other nodes may have freed the chunks of a record whose references this one has yet to remove.
+        let released = chunks.index.list_released().map_err(ChunkError::from)?;
+        let mut seen = BTreeSet::new();
+        for hash in hashes.into_iter().filter(|hash| seen.insert(*hash)) {
+            let is_named = chunks.index.is_named(&hash, &released).map_err(ChunkError::from)?;
+            listing.chunks.push((hash, Group { shard: Shard::of(&hash), is_named }));
+        }
+        Ok(Some(listing))
     }
 
     /// Protects them again after each Collect, for as long as a seal takes.

@@ -2,12 +2,15 @@
 //!
 //! # Layout
 //! - this file: the leader's side; `tally`: which nodes it asks; `confirm`: their side; `content`: what a node holds
+//! - `parity`: the leader's side with `copies K+M`; `stripes`: which nodes it asks then
 //!
 //! # Invariants
 //! - The leader counts only for shards of which it holds all chunks, and fetches only what any other node would in its place.
 
 mod confirm;
 mod content;
+mod parity;
+mod stripes;
 mod tally;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,11 +28,13 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 pub(super) use self::confirm::confirm;
 use self::content::{Content, Stock};
+use self::parity::ParitySeal;
 use self::tally::{Fitness, Tally};
 use super::answer::{self, FREEING_RETRY_MS, Stop};
 use super::commit::{Sealed, pin_failed, seal_on_voters};
 use super::seal::Seal;
 use crate::context::NodeContext;
+use crate::fetch::Reach;
 use crate::spread::Upload;
 use crate::storage::extents::Purpose;
 
@@ -104,6 +109,9 @@ struct BulkSeal<'a> {
 
 impl BulkSeal<'_> {
     async fn run(&self, number: u64) -> Result<Sealed, Stop> {
+        if self.placement.has_parity() {
+            return Box::pin(ParitySeal::run(self, number)).await;
+        }
         let spread = &self.seal.context.node.spread;
         let stock = self.content.secure(self.seal.context).await.map_err(pin_failed)?;
         if !stock.missing_lists.is_empty() {
@@ -134,7 +142,7 @@ impl BulkSeal<'_> {
     async fn nowhere(&self, hashes: Vec<Hash>) -> Result<Option<Vec<Hash>>, Stop> {
         for some in hashes.chunks(HAVE_HASHES).map(<[Hash]>::to_vec) {
             let mut gone = self.seal.context.chunks(move |chunks| chunks.pin(&some)).await?;
-            let elsewhere = self.seal.context.node.holders.pin(&gone).await;
+            let elsewhere = self.seal.context.node.holders.pin(&gone, Reach::Everybody).await;
             gone.retain(|hash| !elsewhere.contains(hash));
             if !gone.is_empty() {
                 return Ok(Some(gone));
@@ -239,24 +247,33 @@ impl BulkSeal<'_> {
         if !pause.is_zero() {
             sleep(pause).await;
         }
-        let Seal { context, chunks, depth, view, deadline, purpose } = self.seal;
-        let request = SealRequest {
+        let request = self.make_request(&shards.iter().copied().collect());
+        let answer = self.send(node, request, &self.content.hashes).await;
+        (node, shards, answer)
+    }
+
+    fn make_request(&self, shards: &Shards) -> SealRequest {
+        let Seal { chunks, depth, view, deadline, purpose, .. } = self.seal;
+        SealRequest {
             chunks: chunks.clone(),
             depth: *depth,
             holder: view.id,
             time_left_ms: deadline.duration_since(Instant::now()).as_millis() as u64,
             placed_under: self.placement.index,
             applied: view.membership_at.map_or(0, |at| at.index).max(self.placement.index),
-            shards: shards.iter().copied().collect::<Shards>().encode(),
+            shards: shards.encode(),
             is_reserved: *purpose == Purpose::Reserved,
             request_id: RequestId::encode(RequestId::of_scope()),
             ..SealRequest::default()
-        };
-        let answer = match node == view.id {
-            true => Box::pin(confirm(context, &request, self.content.hashes.clone())).await,
-            false => context.node.spread.ask(node, request).await,
-        };
-        (node, shards, answer)
+        }
+    }
+
+    /// `hashes` are those of the request.
+    async fn send(&self, node: u64, request: SealRequest, hashes: &[Hash]) -> Result<SealAnswer, Failure> {
+        match node == self.seal.view.id {
+            true => Box::pin(confirm(self.seal.context, &request, hashes.to_vec())).await,
+            false => self.seal.context.node.spread.ask(node, request).await,
+        }
     }
 
     /// Lets undo give way if only the room on some nodes is missing for a quorum. Returns the answer that makes the client wait for that.

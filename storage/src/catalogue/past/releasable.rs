@@ -16,7 +16,7 @@ use gossamer_records::v1;
 use crate::catalogue::Catalogue;
 use crate::catalogue::rows::old::{self, Old, Retainer};
 use crate::catalogue::rows::{file, shared, versioned};
-use crate::extents::{ChunkError, Chunks, Owner};
+use crate::extents::{ChunkError, Chunks, Owner, Pieces};
 use crate::kv::transaction::Transaction;
 
 /// Number of chunks that are looked up.
@@ -98,11 +98,12 @@ impl Sampler<'_> {
                 }
                 bytes = std::mem::take(&mut self.skipped);
             }
-            let owners = if self.chunks.has(hash)? || !self.chunks.index.is_assigned(hash) {
-                self.chunks.index.owners(hash, OWNERS_PER_SAMPLE)?
-            } else {
-                Vec::new()
-            };
+            let owners =
+                if !Pieces(self.chunks).forms(hash)?.is_empty() || !self.chunks.index.is_assigned(hash) {
+                    self.chunks.index.owners(hash, OWNERS_PER_SAMPLE)?
+                } else {
+                    Vec::new()
+                };
             let repeats = hashes.iter().filter(|other| *other == hash).count();
             if owners.len() * repeats != 1 {
                 self.samples.push(Sample { bucket: self.bucket.clone(), retainer, bytes, repeats, owners });

@@ -76,7 +76,7 @@ impl Index {
         // Gets their pages into the cache first, so that apply does not wait for that.
         for (hash, _) in self.page(b'D', after.as_ref(), limit)? {
             self.is_referenced(&hash)?;
-            self.location_row(&hash)?;
+            self.held_row(&hash)?;
         }
         let guard = self.lock();
         let page = self.page(b'D', after.as_ref(), limit)?;

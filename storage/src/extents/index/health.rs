@@ -20,6 +20,9 @@ pub struct Health {
     missing_large: AtomicU64,
     /// Upper bound for the bytes of the missing chunks.
     missing_bytes: AtomicU64,
+    /// The part of `missing` and `missing_bytes` that is as safe as before.
+    moving: AtomicU64,
+    moving_bytes: AtomicU64,
     fetched: AtomicU64,
     fetched_bytes: AtomicU64,
     bad: AtomicU64,
@@ -33,6 +36,10 @@ pub struct Health {
 pub struct Healing {
     /// Upper bound for the bytes of chunks that records name and this node lacks. The length of some is unknown.
     pub missing_bytes: u64,
+    /// Number of missing chunks that an orderly placement moves or converts. They are as safe as before.
+    pub moving: u64,
+    /// Their part of `missing_bytes`.
+    pub moving_bytes: u64,
     /// Number of missing chunks that were fetched from other nodes.
     pub fetched: u64,
     /// Size of these fetched chunks in bytes.
@@ -62,7 +69,11 @@ impl Health {
     pub(super) fn lose(&self, chunk: Missing) {
         self.missing_large.fetch_add(u64::from(chunk.length as usize > INLINE_BYTES), Ordering::Relaxed);
         self.missing_common.fetch_add(u64::from(!chunk.is_bulk), Ordering::Relaxed);
-        self.missing_bytes.fetch_add(u64::from(chunk.length), Ordering::Relaxed);
+        self.missing_bytes.fetch_add(chunk.bytes(), Ordering::Relaxed);
+        if chunk.is_moving {
+            self.moving.fetch_add(1, Ordering::Relaxed);
+            self.moving_bytes.fetch_add(chunk.bytes(), Ordering::Relaxed);
+        }
         if self.missing.fetch_add(1, Ordering::Relaxed) == 0 {
             *self.moved.lock() = Some(Instant::now());
         }
@@ -73,7 +84,11 @@ impl Health {
         self.missing_large.fetch_sub(u64::from(chunk.length as usize > INLINE_BYTES), Ordering::Relaxed);
         self.missing_common.fetch_sub(u64::from(!chunk.is_bulk), Ordering::Relaxed);
         self.missing.fetch_sub(1, Ordering::Relaxed);
-        self.missing_bytes.fetch_sub(u64::from(chunk.length), Ordering::Relaxed);
+        self.missing_bytes.fetch_sub(chunk.bytes(), Ordering::Relaxed);
+        if chunk.is_moving {
+            self.moving.fetch_sub(1, Ordering::Relaxed);
+            self.moving_bytes.fetch_sub(chunk.bytes(), Ordering::Relaxed);
+        }
     }
 
     /// Notes that a missing chunk is held again and durable.
@@ -89,6 +104,8 @@ impl Health {
         self.missing_common.store(0, Ordering::Relaxed);
         self.missing.store(0, Ordering::Relaxed);
         self.missing_bytes.store(0, Ordering::Relaxed);
+        self.moving.store(0, Ordering::Relaxed);
+        self.moving_bytes.store(0, Ordering::Relaxed);
     }
 
     /// Notes that the bytes of a chunk are damaged.
@@ -102,6 +119,8 @@ impl Health {
         let idle = self.moved.lock().filter(|_| self.missing() > 0).map(|moved| moved.elapsed());
         Healing {
             missing_bytes: count(&self.missing_bytes),
+            moving: count(&self.moving),
+            moving_bytes: count(&self.moving_bytes),
             fetched: count(&self.fetched),
             fetched_bytes: count(&self.fetched_bytes),
             bad: count(&self.bad),

@@ -55,6 +55,23 @@ impl Index {
         Ok(lists.iter().any(|(_, state)| is_released(state)) || self.has_deferred())
     }
 
+    /// Returns the records that were released, but whose chunks still have their references.
+    pub fn list_released(&self) -> Result<BTreeSet<Owner>, BackendError> {
+        let mut released = BTreeSet::new();
+        self.for_each_list::<BackendError>(|key, state| {
+            if let ListProgress::Dereference(_) = rows::read_list_progress(state)? {
+                released.insert(rows::owner_and_list(key)?.0);
+            }
+            Ok(())
+        })?;
+        Ok(released)
+    }
+
+    /// Returns whether a record names this chunk that is not among the `released` ones.
+    pub fn is_named(&self, hash: &Hash, released: &BTreeSet<Owner>) -> Result<bool, BackendError> {
+        Ok(self.owners(hash, released.len() + 1)?.iter().any(|owner| !released.contains(owner)))
+    }
+
     pub(in crate::extents) fn is_being_dereferenced(
         &self,
         owner: Owner,

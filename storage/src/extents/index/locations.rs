@@ -5,14 +5,16 @@ use std::sync::Arc;
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
+use gossamer_records::placement::{Form, Forms};
 use gossamer_world::detachable::Detached;
 use parking_lot::MutexGuard;
 
 use super::IndexGuard;
-use super::share::Need;
+use super::share::{Cause, Need};
 use crate::extents::append::{AppendedRecord, Layout};
 use crate::extents::bundle::{is_unverified, verify_extent};
 use crate::extents::disk::{Disk, Slot, is_damage};
+use crate::extents::held::Held;
 use crate::extents::record::Location;
 use crate::extents::rows::{self, Missing};
 use crate::extents::{ChunkError, Purpose};
@@ -41,9 +43,18 @@ pub(in crate::extents) struct Copied {
 /// What [`IndexGuard::pin`] has found.
 #[derive(Default)]
 pub(in crate::extents) struct Pinned {
-    pub(in crate::extents) absent: Vec<Hash>,
-    /// Chunks that must not be confirmed before their extents are verified, each with its extent.
-    pub(in crate::extents) unverified: Vec<(Hash, u64)>,
+    /// For each chunk.
+    pub(in crate::extents) forms: Vec<Forms>,
+    /// Records that must not be confirmed before their extents are verified, each with the place of its chunk in the list.
+    pub(in crate::extents) unverified: Vec<(usize, Location)>,
+}
+
+/// What a pin does to this node's intention to drop the chunk.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PendingDrops {
+    Cancel,
+    /// The node confirms as an assignee, and stays sufficient after its drop. Assignees that convert would otherwise cancel each other.
+    Keep,
 }
 
 impl IndexGuard<'_> {
@@ -68,11 +79,12 @@ impl IndexGuard<'_> {
         if matches!(purpose, Purpose::Upload | Purpose::Reserved) {
             self.unreferenced().protect();
         }
-        if self.locate_or_forget(&hash)?.is_some() {
+        let held = self.held_or_forget(&hash)?;
+        if held.get(at.form).is_some() {
             // Another task stored the chunk first. This record is dead space.
             return Ok(());
         }
-        let mut batch = self.rows_of(&hash, &at, &rows::number(self.collect_number()))?;
+        let mut batch = self.rows_of(&hash, held, &at, &rows::number(self.collect_number()))?;
         batch.push(disk.watermark_row());
         Ok(self.backend.write(batch)?)
     }
@@ -86,25 +98,29 @@ impl IndexGuard<'_> {
         let (tag, mut batch) = (rows::number(self.collect_number()), Vec::with_capacity(absent.len() + 1));
         for ((hash, _), AppendedRecord(at)) in absent.iter().zip(appended) {
             // Otherwise another task stored the chunk first, and this record is dead space.
-            if self.locate_or_forget(hash)?.is_none() {
-                batch.extend(self.rows_of(hash, at, &tag)?);
+            let held = self.held_or_forget(hash)?;
+            if held.get(Form::Whole).is_none() {
+                batch.extend(self.rows_of(hash, held, at, &tag)?);
             }
         }
         batch.push(self.disks.folder().watermark_row());
         self.backend.write(batch)
     }
 
-    pub(in crate::extents) fn pin(self, hashes: &[Hash]) -> Result<Pinned, ChunkError> {
+    pub(in crate::extents) fn pin(self, hashes: &[Hash], drops: PendingDrops) -> Result<Pinned, ChunkError> {
         let now = rows::number(self.collect_number());
         let mut pinned = Pinned::default();
         let mut batch = Batch::new();
-        for hash in hashes {
-            let Some(at) = self.locate(hash)? else {
-                pinned.absent.push(*hash);
+        for (place, hash) in hashes.iter().enumerate() {
+            let held = self.held(hash)?;
+            pinned.forms.push(held.forms());
+            if held.is_empty() {
                 continue;
-            };
-            if is_unverified(&self.disks, at.extent) {
-                pinned.unverified.push((*hash, at.extent));
+            }
+            let unverified = held.iter().filter(|at| is_unverified(&self.disks, at.extent));
+            pinned.unverified.extend(unverified.map(|at| (place, at)));
+            if drops == PendingDrops::Cancel {
+                self.cancel_drop(hash);
             }
             batch.extend(self.protected(hash, &now)?);
         }
@@ -114,65 +130,79 @@ impl IndexGuard<'_> {
         Ok(pinned)
     }
 
-    /// Returns whether a small chunk with this content is held. Drops its record if its extent has changed and no longer has it.
-    pub(super) fn holds_small(&self, hash: &Hash, content: &Bytes) -> Result<bool, ChunkError> {
-        let Some(at) = self.locate_or_forget(hash)? else { return Ok(false) };
-        if verify_extent(&self.disks, at.extent) {
-            return Ok(true);
-        }
+    /// Returns the records of a small chunk with this content. Drops the whole one if its extent has changed and no longer has it.
+    pub(super) fn find_small(&self, hash: &Hash, content: &Bytes) -> Result<Held, ChunkError> {
+        let mut held = self.held_or_forget(hash)?;
+        let Some(at) = held.get(Form::Whole).filter(|at| !verify_extent(&self.disks, at.extent)) else {
+            return Ok(held);
+        };
         match self.disks.read_record(hash, &at) {
-            Ok(Some(found)) if found == content => return Ok(true),
+            Ok(Some(found)) if found == content => return Ok(held),
             Err(error) if !is_damage(&error) => return Err(error.into()),
             _ => self.forget_record(hash, &at, Loss::Disk)?,
         }
-        Ok(false)
+        held.remove(Form::Whole);
+        Ok(held)
     }
 
     /// Returns the row that protects a held chunk until the second Collect after `now`, if it needs one.
     pub(super) fn protected(&self, hash: &Hash, now: &Bytes) -> Result<Option<Row>, BackendError> {
-        self.cancel_drop(hash);
         let row = rows::of(b'U', hash);
         let Some(tag) = self.backend.get(&row)? else { return Ok(None) };
         self.unreferenced().protect();
         Ok((tag != now).then(|| (row, Some(now.clone()))))
     }
 
-    /// Returns the rows of a newly stored chunk, to be written together with the watermark.
-    pub(super) fn rows_of(&self, hash: &Hash, at: &Location, now: &Bytes) -> Result<Batch, BackendError> {
+    /// Returns the rows of a newly stored record, to be written together with the watermark. `held` has the other forms of its chunk.
+    pub(super) fn rows_of(
+        &self,
+        hash: &Hash,
+        mut held: Held,
+        at: &Location,
+        now: &Bytes,
+    ) -> Result<Batch, BackendError> {
         self.disks.gain(at);
         self.cancel_drop(hash);
+        held.insert(*at);
         let mut rows = Batch::with_capacity(3);
-        rows.push((rows::of(b'L', hash), Some(rows::location(at))));
+        rows.push((rows::of(b'L', hash), held.encode()));
         // A chunk that a record names has an M row until it is held. Usually nothing is missing, which saves the look-up.
-        if self.counts.health.missing() > 0 && self.backend.get(&rows::of(b'M', hash))?.is_some() {
+        let is_missing =
+            self.counts.health.missing() > 0 && self.backend.get(&rows::of(b'M', hash))?.is_some();
+        if is_missing {
             // The M row stays until `settle`, after a sync has made the chunk durable.
             self.held.wake_repair();
-        } else if self.is_placed() && self.is_referenced(hash)? {
-            rows.extend(self.surplus_rows(hash, (self.need(hash)? == Need::Elsewhere).then(|| at.span()))?);
-        } else {
+        }
+        if (self.is_placed() || held.has_pieces()) && self.is_referenced(hash)? {
+            rows.extend(self.surplus_rows(hash, self.need(hash)?, &held)?);
+        } else if !is_missing {
             rows.push((rows::of(b'U', hash), Some(now.clone())));
             self.unreferenced().add(at.span());
         }
         Ok(rows)
     }
 
-    fn surplus_rows(&self, hash: &Hash, bytes: Option<u64>) -> Result<Batch, BackendError> {
+    fn surplus_rows(&self, hash: &Hash, need: Need, held: &Held) -> Result<Batch, BackendError> {
         let mut txn = Transaction::new(&*self.backend);
-        self.set_surplus(&mut txn, hash, bytes)?;
+        self.set_surplus(&mut txn, hash, need.find_surplus(held))?;
         Ok(txn.into_batch())
     }
 
     /// Points the rows to the copies, unless their chunks have moved or gone meanwhile.
     pub(in crate::extents) fn move_rows(self, copies: &[Copied]) -> Result<(), ChunkError> {
         copies.iter().try_for_each(|copy| copy.disk.check())?;
-        let mut batch = Batch::new();
+        // An extent may have several forms of one chunk.
+        let mut txn = Transaction::new(&*self.backend);
         for Copied { hash, from, to, .. } in copies {
-            if self.location_row(hash)? == Some(*from) {
-                batch.push((rows::of(b'L', hash), Some(rows::location(to))));
+            let mut held = Held::of_row(txn.get(&rows::key(b'L', hash))?)?;
+            if held.contains(from) {
+                held.insert(*to);
+                txn.write(rows::of(b'L', hash), held.encode());
                 self.disks.lose(from);
                 self.disks.gain(to);
             }
         }
+        let mut batch = txn.into_batch();
         batch.extend(
             copies
                 .chunk_by(|one, next| one.disk.slot == next.disk.slot)
@@ -186,7 +216,8 @@ impl IndexGuard<'_> {
         let (mut batch, mut settled) = (Batch::new(), Vec::new());
         for hash in hashes {
             let row = rows::of(b'M', hash);
-            if self.locate(hash)?.is_some()
+            let wanted = self.wanted_piece(hash)?.map_or(Form::Whole, Form::Piece);
+            if super::suffices(self.held(hash)?.forms(), wanted)
                 && let Some(value) = self.backend.get(&row)?
             {
                 settled.push(rows::read_missing(&value)?);
@@ -201,17 +232,20 @@ impl IndexGuard<'_> {
 
     /// Returns whether a chunk is wanted but not held, and gives it an M row if it lacks one.
     pub(in crate::extents) fn confirm_missing(self, hash: &Hash) -> Result<bool, BackendError> {
-        if self.locate_or_forget(hash)?.is_some() {
+        let forms = self.held_or_forget(hash)?.forms();
+        if forms.has_whole() {
             return Ok(false);
         }
         let need = self.need(hash)?;
-        if !need.is_wanted() {
+        if !need.is_unmet_by(forms) {
             return Ok(false);
         }
         let row = rows::of(b'M', hash);
         if self.backend.get(&row)?.is_none() {
+            let cause = if self.is_reconciling() { Cause::Placement } else { Cause::Other };
+            let is_moving = cause == Cause::Placement && self.is_orderly();
             let lost =
-                Missing { bad: !self.is_reconciling(), is_bulk: need.is_bulk(), ..Missing::new(CHUNK_BYTES) };
+                need.describe(Missing { bad: cause == Cause::Other, is_moving, ..Missing::new(CHUNK_BYTES) });
             self.backend.write(vec![(row, Some(rows::missing(lost)))])?;
             self.counts.health.lose(lost);
             if lost.bad {
@@ -229,34 +263,41 @@ impl IndexGuard<'_> {
         at: &Location,
         loss: Loss,
     ) -> Result<bool, ChunkError> {
-        if self.location_row(hash)? != Some(*at) {
+        if !self.held_row(hash)?.contains(at) {
             return Ok(false);
         }
         self.forget_record(hash, at, loss)?;
         Ok(true)
     }
 
-    /// Returns where a chunk is held. If its disk is out, marks it as missing now.
-    pub(super) fn locate_or_forget(&self, hash: &Hash) -> Result<Option<Location>, BackendError> {
-        match self.location_row(hash)? {
-            Some(at) if !self.disks.is_reachable(&at) => {
-                self.forget_record(hash, &at, Loss::Crash).map(|()| None)
-            }
-            held => Ok(held),
+    /// Returns the records of a chunk. Those whose disks are out are forgotten now.
+    pub(super) fn held_or_forget(&self, hash: &Hash) -> Result<Held, BackendError> {
+        let mut held = self.held_row(hash)?;
+        let gone: Vec<Location> = held.iter().filter(|at| !self.disks.is_reachable(at)).collect();
+        for at in gone {
+            self.forget_record(hash, &at, Loss::Crash)?;
+            held.remove(at.form);
         }
+        Ok(held)
     }
 
-    /// Removes the record to which the index points.
+    /// Removes a record to which the index points.
     pub(super) fn forget_record(&self, hash: &Hash, at: &Location, loss: Loss) -> Result<(), BackendError> {
-        let mut batch: Batch = vec![(rows::of(b'L', hash), None), (rows::of(b'U', hash), None)];
-        batch.extend(self.surplus_rows(hash, None)?);
+        let mut held = self.held_row(hash)?;
+        held.remove(at.form);
+        let mut batch: Batch = vec![(rows::of(b'L', hash), held.encode())];
+        if held.is_empty() {
+            batch.push((rows::of(b'U', hash), None));
+        }
         let need = self.need(hash)?;
-        let (row, wanted) = (rows::of(b'M', hash), need.is_wanted());
+        batch.extend(self.surplus_rows(hash, need, &held)?);
         if self.backend.get(&rows::key(b'U', hash))?.is_some() {
             self.unreferenced().remove(at.span());
         }
-        if wanted {
-            let lost = Missing { length: at.length, bad: loss == Loss::Disk, is_bulk: need.is_bulk() };
+        if need.is_unmet_by(held.forms()) {
+            let row = rows::of(b'M', hash);
+            let length = at.length as usize * at.form.data_pieces();
+            let lost = need.describe(Missing { bad: loss == Loss::Disk, ..Missing::new(length) });
             if let Some(value) = self.backend.get(&row)? {
                 // The chunk was held but not durable yet.
                 self.counts.health.remove_missing(rows::read_missing(&value)?);
@@ -298,11 +339,9 @@ impl IndexGuard<'_> {
             }
             batch.push((rows::of(b'U', hash), None));
             // No row should have both a tag and a reference. If one does, the reference counts.
-            if !self.is_referenced(hash)?
-                && let Some(at) = self.location_row(hash)?
-            {
+            if !self.is_referenced(hash)? {
                 batch.push((rows::of(b'L', hash), None));
-                freed.push(at);
+                freed.extend(self.held_row(hash)?.iter());
             }
         }
         self.backend.write(batch)?;

@@ -29,6 +29,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
+use gossamer_records::placement::Form;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 
@@ -36,16 +37,18 @@ use self::deferred::Deferred;
 pub use self::health::Healing;
 use self::health::Health;
 pub use self::hold::BackupHold;
+pub(crate) use self::locations::PendingDrops;
 pub(super) use self::locations::{Copied, Loss};
 use self::order::MissingQueue;
 pub(super) use self::recover::recover;
 pub(crate) use self::recover::{attach, forget_disks};
 pub use self::references::LockedIndex;
-pub(crate) use self::share::PendingDrop;
 use self::share::Share;
 pub use self::share::{BulkRefusal, BulkSpace, Provision};
+pub(crate) use self::share::{OwnForm, PendingDrop, suffices};
 use self::unreferenced::Unreferenced;
 use super::disk_set::DiskSet;
+use super::held::Held;
 use super::lock::{HeldLock, IndexLock};
 use super::record::Location;
 use super::{ChunkError, rows};
@@ -159,19 +162,25 @@ impl Index {
         self.backend.flush()
     }
 
-    /// Returns where a chunk is, if it is held.
+    /// Returns where a chunk is, if it is held whole.
     pub(super) fn locate(&self, hash: &Hash) -> Result<Option<Location>, BackendError> {
-        Ok(self.location_row(hash)?.filter(|at| self.disks.is_reachable(at)))
+        self.locate_form(hash, Form::Whole)
     }
 
-    /// Returns the extent of a chunk, if it is held.
-    pub(crate) fn extent_of(&self, hash: &Hash) -> Result<Option<u64>, BackendError> {
-        Ok(self.locate(hash)?.map(|at| at.extent))
+    pub(super) fn locate_form(&self, hash: &Hash, form: Form) -> Result<Option<Location>, BackendError> {
+        Ok(self.held_row(hash)?.get(form).filter(|at| self.disks.is_reachable(at)))
     }
 
-    /// Returns where the index has a chunk, even if that disk is out.
-    fn location_row(&self, hash: &Hash) -> Result<Option<Location>, BackendError> {
-        self.backend.get(&rows::key(b'L', hash))?.map(|value| rows::read_location(&value)).transpose()
+    /// Returns the records of a chunk.
+    pub(super) fn held(&self, hash: &Hash) -> Result<Held, BackendError> {
+        let mut held = self.held_row(hash)?;
+        held.retain(|at| self.disks.is_reachable(at));
+        Ok(held)
+    }
+
+    /// Returns the records that the index has of a chunk, even if their disks are out.
+    fn held_row(&self, hash: &Hash) -> Result<Held, BackendError> {
+        Held::of_row(self.backend.get(&rows::key(b'L', hash))?)
     }
 
     /// Returns whether a record names this chunk.
@@ -200,6 +209,12 @@ impl Index {
     pub(crate) fn missing_length(&self, hash: &Hash) -> Result<Option<usize>, BackendError> {
         let row = self.backend.get(&rows::key(b'M', hash))?;
         row.map(|value| Ok(rows::read_missing(&value)?.length as usize)).transpose()
+    }
+
+    /// Returns whether a chunk is missing only because an orderly placement moves or converts it.
+    pub(crate) fn is_moving(&self, hash: &Hash) -> Result<bool, BackendError> {
+        let row = self.backend.get(&rows::key(b'M', hash))?;
+        row.map_or(Ok(false), |value| Ok(rows::read_missing(&value)?.is_moving))
     }
 
     pub(crate) fn missing_queue(&self) -> &MissingQueue {

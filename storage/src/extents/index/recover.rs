@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use gossamer_records::hash::Hash;
+use gossamer_records::placement::Form;
 
 use super::locations::Loss;
 use super::{Index, PAGE_ROWS};
@@ -16,12 +17,16 @@ use crate::extents::ChunkError;
 use crate::extents::bundle::InventoryReader;
 use crate::extents::disk::{Disk, Slot, is_damage};
 use crate::extents::disk_set::ChunkDisk;
+use crate::extents::held::Held;
 use crate::extents::lock::yield_lock;
-use crate::extents::record::{EXTENT_HEADER_BYTES, ExtentHeader, Location};
+use crate::extents::record::{EXTENT_HEADER_BYTES, ExtentHeader, Location, is_intact};
 use crate::extents::rows::{self, ListProgress};
 use crate::extents::scan::Scan;
 use crate::extents::survey::Survey;
 use crate::kv::backend::{BackendError, Batch};
+
+/// Records that are to be added to the index.
+type Found = BTreeMap<(Form, Hash), Location>;
 
 pub(in crate::extents) fn recover(
     index: &Index,
@@ -136,9 +141,9 @@ fn index_disk(index: &Index, survey: &Survey) -> Result<(), ChunkError> {
         };
         // Records before the watermark that the index lacks were freed, or dropped as damaged.
         records.retain(|(_, at)| (at.extent, at.offset) >= indexed);
-        records
-            .chunks(PAGE_ROWS)
-            .try_for_each(|page| add_found(index, survey, page.iter().copied().collect()))?;
+        for page in records.chunks(PAGE_ROWS) {
+            add_found(index, survey, page.iter().map(|(hash, at)| ((at.form, *hash), *at)).collect())?;
+        }
     }
     survey.sync()?;
     let last_used = headers.keys().next_back().copied().max(disk.bundles.lock().last());
@@ -153,8 +158,7 @@ fn index_disk(index: &Index, survey: &Survey) -> Result<(), ChunkError> {
 /// contain rows of freed extents again, if their removal was still in memory.
 fn drop_lost(index: &Index, surveys: &[Survey]) -> Result<u64, ChunkError> {
     let (mut dropped, mut crashed) = (0, 0u64);
-    index.for_each_row::<ChunkError>(b'L', |hash, value| {
-        let at = rows::read_location(value)?;
+    let mut check = |hash: Hash, at: Location| -> Result<(), ChunkError> {
         let Some(survey) = surveys.iter().find(|survey| survey.disk.slot == Slot::of(at.extent)) else {
             index.lock().forget(&hash, &at, Loss::Crash)?;
             dropped += 1;
@@ -183,14 +187,15 @@ fn drop_lost(index: &Index, surveys: &[Survey]) -> Result<u64, ChunkError> {
         dropped += 1;
         crashed += u64::from(loss == Loss::Crash);
         index.lock().forget(&hash, &at, loss).map(drop)
-    })?;
+    };
+    index.for_each_row(b'L', |hash, value| Held::decode(value)?.iter().try_for_each(|at| check(hash, at)))?;
     if crashed > 0 {
         tracing::info!(chunks = crashed, "freed chunks were in the index again, after a kill");
     }
     Ok(dropped)
 }
 
-/// Adds the records of one extent, from byte `from`, that the index lacks. If a chunk has two records, the later one counts: it was
+/// Adds the records of one extent, from byte `from`, that the index lacks. If a form has two records, the later one counts: it was
 /// written because the earlier one was lost, damaged or being moved.
 fn index_extent(
     index: &Index,
@@ -202,7 +207,7 @@ fn index_extent(
     let number = survey.disk.slot.extent(header.number);
     let file = survey.disk.file(number)?;
     let mut scan = Scan::new(&*file, number, header.nonce, from)?;
-    let mut found: BTreeMap<Hash, Location> = BTreeMap::new();
+    let mut found = Found::new();
     loop {
         let (hash, at) = match scan.next() {
             Ok(Some(record)) => record,
@@ -225,7 +230,7 @@ fn index_extent(
             continue;
         }
         if survey.has_lost_rows || (at.extent, at.offset) >= survey.indexed {
-            found.insert(hash, at);
+            found.insert((at.form, hash), at);
         }
         if found.len() == PAGE_ROWS {
             add_found(index, survey, std::mem::take(&mut found))?;
@@ -237,45 +242,53 @@ fn index_extent(
 /// Returns whether the record contains the chunk undamaged. False if it cannot be read.
 fn is_whole(index: &Index, hash: &Hash, at: &Location) -> Result<bool, ChunkError> {
     match index.disks.read_record(hash, at) {
-        Ok(read) => Ok(read.is_some_and(|data| Hash::of(&data) == *hash)),
+        Ok(read) => Ok(read.is_some_and(|data| is_intact(hash, at.form, &data))),
         Err(error) if is_damage(&error) => Ok(false),
         Err(error) => Err(error.into()),
     }
 }
 
-/// Of two records on different disks, the one that the index has stays.
-fn add_found(index: &Index, survey: &Survey, found: BTreeMap<Hash, Location>) -> Result<(), ChunkError> {
+/// Adds one form after the other, so that no batch changes a row twice.
+fn add_found(index: &Index, survey: &Survey, found: Found) -> Result<(), ChunkError> {
     if survey.is_late && found.len() == PAGE_ROWS {
         yield_lock();
     }
+    survey.disk.check()?;
+    let records: Vec<(Hash, Location)> = found.into_iter().map(|((_, hash), at)| (hash, at)).collect();
+    let mut forms = records.chunk_by(|(_, one), (_, next)| one.form == next.form);
+    forms.try_for_each(|of_one_form| add_records(index, survey, of_one_form))
+}
+
+/// Of two records on different disks, the one that the index has stays.
+fn add_records(index: &Index, survey: &Survey, records: &[(Hash, Location)]) -> Result<(), ChunkError> {
     let guard = index.lock();
     survey.disk.check()?;
     let tag = index.backend.get(&rows::COLLECT_KEY)?.unwrap_or_else(|| rows::number(0));
     let mut batch = Batch::new();
-    for (hash, at) in found {
-        let before = guard.locate_or_forget(&hash)?;
-        match before {
+    for (hash, at) in records {
+        let mut held = guard.held_or_forget(hash)?;
+        match held.get(at.form) {
             Some(before) if Slot::of(before.extent) != survey.disk.slot => continue,
             Some(before) => index.disks.lose(&before),
             None if survey.is_late => {
-                batch.extend(guard.rows_of(&hash, &at, &tag)?);
+                batch.extend(guard.rows_of(hash, held, at, &tag)?);
                 continue;
             }
             None => {}
         }
-        batch.push((rows::of(b'L', &hash), Some(rows::location(&at))));
-        if !index.is_referenced(&hash)? {
-            batch.push((rows::of(b'U', &hash), Some(tag.clone())));
+        held.insert(*at);
+        batch.push((rows::of(b'L', hash), held.encode()));
+        if !index.is_referenced(hash)? {
+            batch.push((rows::of(b'U', hash), Some(tag.clone())));
         }
-        index.disks.gain(&at);
+        index.disks.gain(at);
     }
     Ok(index.backend.write(batch)?)
 }
 
 fn count_unreferenced(index: &Index) -> Result<(), BackendError> {
     let mut bytes = 0;
-    index
-        .for_each_row(b'U', |hash, _| index.locate(&hash).map(|at| bytes += at.map_or(0, |at| at.span())))?;
+    index.for_each_row(b'U', |hash, _| index.held(&hash).map(|held| bytes += held.span()))?;
     index.unreferenced.lock().set(bytes);
     Ok(())
 }
@@ -317,8 +330,7 @@ pub(crate) fn forget_disks(index: &Index) -> Result<(), ChunkError> {
             let guard = index.lock();
             let page = index.page(b'L', after.as_ref(), PAGE_ROWS)?;
             for (hash, value) in &page {
-                let at = rows::read_location(value)?;
-                if Slot::of(at.extent) == disk.slot {
+                for at in Held::decode(value)?.iter().filter(|at| Slot::of(at.extent) == disk.slot) {
                     guard.forget_record(hash, &at, Loss::Crash)?;
                 }
             }

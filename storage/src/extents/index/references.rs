@@ -8,12 +8,13 @@ use bytes::Bytes;
 use gossamer_records::chunk_list::content_chunks;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::CHUNK_BYTES;
-use gossamer_records::placement::is_bulk;
+use gossamer_records::placement::{Form, is_bulk};
 use gossamer_records::v1::Placement;
 
-use super::share::Need;
+use super::share::Cause;
 use super::{Index, IndexGuard};
 use crate::extents::append::AppendedRecord;
+use crate::extents::held::Held;
 use crate::extents::rows::{self, ListProgress, Missing};
 use crate::extents::small::span_of_all;
 use crate::extents::{ChunkError, Owner, Purpose};
@@ -78,11 +79,15 @@ impl LockedIndex for IndexGuard<'_> {
         let tag = rows::number(self.collect_number());
         let mut batch = Vec::with_capacity(2 * chunks.len() + 1);
         let (mut absent, mut seen) = (Vec::with_capacity(chunks.len()), BTreeSet::new());
+        let mut other_forms = Vec::with_capacity(chunks.len());
         for (hash, data) in chunks.iter().filter(|(hash, _)| seen.insert(*hash)) {
-            if self.holds_small(hash, data)? {
+            let held = self.find_small(hash, data)?;
+            if held.get(Form::Whole).is_some() {
+                self.cancel_drop(hash);
                 batch.extend(self.protected(hash, &tag)?);
             } else {
                 absent.push((*hash, data));
+                other_forms.push(held);
             }
         }
         if !absent.is_empty() {
@@ -91,8 +96,8 @@ impl LockedIndex for IndexGuard<'_> {
             let _ = folder.space.try_claim(span_of_all(&absent), Purpose::Apply)?;
             let appended = folder.append_all(&absent)?;
             self.note_indexed(folder, &appended);
-            for ((hash, _), AppendedRecord(at)) in absent.iter().zip(&appended) {
-                batch.extend(self.rows_of(hash, at, &tag)?);
+            for (((hash, _), held), AppendedRecord(at)) in absent.iter().zip(other_forms).zip(&appended) {
+                batch.extend(self.rows_of(hash, held, at, &tag)?);
             }
             batch.push(folder.watermark_row());
         }
@@ -197,18 +202,23 @@ impl IndexGuard<'_> {
         let need = self.need_of(hash, (class == Class::Bulk).then_some(length as u32));
         let (location_key, tag) = (rows::key(b'L', hash), rows::key(b'U', hash));
         if let Some(location) = txn.get(&location_key)? {
-            let is_new = txn.sets(&location_key);
+            let held = Held::decode(&location)?;
+            // The chunk was stored in this transaction, and so its only tag is from this transaction, too.
+            let is_new = txn.sets(&location_key) && !held.has_pieces();
             if txn.sets(&tag) || !is_new && txn.get(&tag)?.is_some() {
-                let bytes = rows::read_location(&location)?.span();
-                self.unreferenced().remove(bytes);
-                if need == Need::Elsewhere {
-                    self.set_surplus(txn, hash, Some(bytes))?;
+                self.unreferenced().remove(held.span());
+                if need.is_unmet_by(held.forms()) {
+                    self.missing_queue.push(hash, length);
+                    self.reconcile(txn, hash, Cause::Other)?;
+                } else if let surplus @ Some(_) = need.find_surplus(&held) {
+                    self.set_surplus(txn, hash, surplus)?;
                 }
+            } else if class == Class::Common && held.has_pieces() {
+                self.reconcile(txn, hash, Cause::Other)?;
             } else if class == Class::Common {
                 self.make_common(txn, hash)?;
             }
             if is_new {
-                // The chunk was stored in this transaction, and its only tag is from this transaction, too.
                 txn.discard_write(&tag);
             } else {
                 txn.remove(Bytes::copy_from_slice(&tag));
@@ -217,7 +227,7 @@ impl IndexGuard<'_> {
         }
         let missing = rows::of(b'M', hash);
         if need.is_wanted() && txn.get(&missing)?.is_none() {
-            let chunk = Missing { is_bulk: need.is_bulk(), ..Missing::new(length) };
+            let chunk = need.describe(Missing::new(length));
             txn.set(missing, rows::missing(chunk));
             self.missing_queue.push(hash, length);
             self.counts.health.lose(chunk);
@@ -233,7 +243,7 @@ impl IndexGuard<'_> {
         if self.is_placed()
             && (txn.get(&rows::key(b'S', hash))?.is_some() || txn.get(&rows::key(b'M', hash))?.is_some())
         {
-            self.reconcile(txn, hash)?;
+            self.reconcile(txn, hash, Cause::Other)?;
         }
         Ok(())
     }
@@ -258,7 +268,7 @@ impl IndexGuard<'_> {
         };
         if let Some((_, other)) = other {
             let may_be_bulk_now = removed.is_some_and(|removed| removed.is_empty()) && !other.is_empty();
-            return if may_be_bulk_now { self.reconcile(txn, hash) } else { Ok(()) };
+            return if may_be_bulk_now { self.reconcile(txn, hash, Cause::Other) } else { Ok(()) };
         }
         self.release_chunk(txn, hash, removed.and_then(|removed| rows::read_bulk_length(&removed)))
     }
@@ -270,14 +280,18 @@ impl IndexGuard<'_> {
         hash: &Hash,
         bulk_length: Option<u32>,
     ) -> Result<(), BackendError> {
-        if self.is_placed() {
+        let held = Held::of_row(txn.get(&rows::key(b'L', hash))?)?;
+        if self.is_placed() || held.has_pieces() {
             self.set_surplus(txn, hash, None)?;
         }
-        if let Some(location) = txn.get(&rows::key(b'L', hash))? {
+        if let Some(first) = held.iter().next() {
             let (tag, number) = (rows::of(b'U', hash), self.collect_number());
             // A file may name a chunk more than once.
             if txn.get(&tag)?.is_none() {
-                self.unreferenced().release(number, rows::read_location(&location)?.span());
+                let mut unreferenced = self.unreferenced();
+                unreferenced.release(number, held.span());
+                let content_bytes = first.span() * first.form.data_pieces() as u64;
+                unreferenced.release_elsewhere(content_bytes.saturating_sub(held.span()));
             }
             txn.set(tag, rows::number(number));
         } else if let Some(length) = bulk_length

@@ -70,7 +70,7 @@ impl Unreferenced {
         *self.released.entry(tag).or_default() += bytes;
     }
 
-    /// Notes that a chunk that other nodes store lost its last reference.
+    /// Notes that a chunk, or the part of it that other nodes store, lost its last reference.
     pub(super) fn release_elsewhere(&mut self, bytes: u64) {
         self.ever_released += bytes;
     }

@@ -18,9 +18,7 @@ use std::cmp::Reverse;
 use std::io;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use gossamer_records::hash::Hash;
-use gossamer_records::limits::INLINE_BYTES;
 use gossamer_world::files;
 use parking_lot::Mutex;
 
@@ -32,11 +30,11 @@ pub use self::reservations::Reservations;
 pub use self::shortfall::{Shortfall, UndoAccount};
 use self::turns::Turns;
 use super::account::TooFull;
-use super::append::AppendedRecord;
+use super::append::{AppendedRecord, NewRecord};
 use super::disk::{Disk, Slot};
 use super::disk_set::{DiskSet, MIN_ROOM_BYTES, Pool};
 use super::index::Index;
-use super::record::{EXTENT_HEADER_BYTES, Location};
+use super::record::{EXTENT_HEADER_BYTES, Location, is_large};
 use super::reserve::Reserve;
 use super::{ChunkError, Purpose};
 
@@ -91,16 +89,16 @@ impl Space {
     pub(super) fn place(
         &self,
         hash: &Hash,
-        data: &Bytes,
+        new: NewRecord<'_>,
         purpose: Purpose,
     ) -> Result<(Arc<Disk>, AppendedRecord), ChunkError> {
-        let span = Location::span_of(data.len());
-        if data.len() > INLINE_BYTES && self.disks.large_pool() == Pool::Large {
+        let span = Location::span_of(new.length());
+        if is_large(new.form, new.length()) && self.disks.large_pool() == Pool::Large {
             for disk in self.candidates(span) {
                 if !disk.space.try_claim(span, purpose).is_ok_and(|claimed| claimed.is_ok()) {
                     continue;
                 }
-                match disk.append(hash, data) {
+                match disk.append(hash, new) {
                     Err(error) if disk.is_out() || error.is_lack_of_room() => disk.space.note_refusal(),
                     appended => return Ok((disk, appended?)),
                 }
@@ -110,7 +108,7 @@ impl Space {
             }
         }
         self.claim(span, purpose)?;
-        Ok((self.disks.folder().clone(), self.disks.folder().append(hash, data)?))
+        Ok((self.disks.folder().clone(), self.disks.folder().append(hash, new)?))
     }
 
     /// Returns the disks for a large record of `span` bytes, the best first.
@@ -155,6 +153,15 @@ impl Space {
         } else {
             Err(self.refusal(pool, free, bytes))
         }
+    }
+
+    /// Returns whether `bytes` of large chunks will fit above the reserve only once dead records are removed. Starts nothing.
+    pub fn waits_for_dead_space(&self, bytes: u64) -> io::Result<bool> {
+        let pool = self.disks.large_pool();
+        let room = self.disks.space_of(pool)?.free.saturating_sub(self.min_free());
+        let dead: u64 =
+            self.disks.members(pool).iter().map(|disk| disk.layout.lock().extents.sums().dead).sum();
+        Ok(room < bytes && dead >= bytes)
     }
 
     /// Asks the data folder for the free space above the reserve, in bytes.

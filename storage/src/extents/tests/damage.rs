@@ -8,6 +8,8 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use super::super::ChunkError;
+use gossamer_records::placement::Form;
+
 use super::super::record::{Checksum, Location, encode_record};
 use super::super::scan::Scan;
 use super::*;
@@ -323,10 +325,14 @@ fn a_record_after_a_hole() {
     for offset in (0..304).chain(65_000..66_000).chain(131_000..131_200).step_by(8) {
         for length in [0, 9] {
             file.set_len(0).unwrap();
-            file.write_all_at(&encode_record(5, &hash, length, Checksum::ABSENT), offset).unwrap();
+            file.write_all_at(&encode_record(5, &hash, Form::Whole, length, Checksum::ABSENT), offset)
+                .unwrap();
             file.set_len(offset + 48 + u64::from(length)).unwrap();
             let mut scan = Scan::new(&*file, 3, 5, 0).unwrap();
-            assert_eq!(scan.next().unwrap(), Some((hash, Location { extent: 3, offset, length })));
+            assert_eq!(
+                scan.next().unwrap(),
+                Some((hash, Location { extent: 3, offset, length, form: Form::Whole }))
+            );
             assert_eq!(scan.next().unwrap(), None);
         }
         file.set_len(offset + 48 + 8).unwrap();
@@ -359,11 +365,11 @@ fn a_newer_format_is_refused() {
     put(&fixture.open(), 1, 100);
     let path = fixture.extents().pop().unwrap();
     let mut bytes = std::fs::read(&path).unwrap();
-    bytes[8] = 2;
+    bytes[8] = 3;
     let crc = crc32fast::hash(&bytes[..60]);
     bytes[60..64].copy_from_slice(&crc.to_le_bytes());
     std::fs::write(&path, bytes).unwrap();
     let config = Config { extent_bytes: 4096, reserve_bytes: 0, after_crash: false };
     let opened = Chunks::open(&fixture.world, path.parent().unwrap(), Arc::default() as Arc<Memory>, config);
-    assert!(matches!(opened.err(), Some(ChunkError::Newer { found: 2, known: 1, .. })));
+    assert!(matches!(opened.err(), Some(ChunkError::Newer { found: 3, known: 2, .. })));
 }

@@ -8,6 +8,7 @@ mod inventory;
 mod lists;
 mod model;
 mod order;
+mod pieces;
 mod places;
 mod pressure;
 mod protect;

@@ -5,6 +5,9 @@ use std::collections::BTreeSet;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 
+use gossamer_records::placement::Form;
+
+use super::super::append::{Lane, NewRecord};
 use super::*;
 
 /// The expected state: which records name which chunks, what was put, and until which Collect an unreferenced chunk is protected.
@@ -191,7 +194,15 @@ fn small_ones_between_large_ones() {
             // Appends without the index lock, which would almost always keep the two apart.
             let append = |seed| {
                 let (hash, data) = chunk(seed, 300);
-                (hash, chunks.disks.folder().append(&hash, &data).unwrap().0)
+                (
+                    hash,
+                    chunks
+                        .disks
+                        .folder()
+                        .append(&hash, NewRecord::new(Form::Whole, &data, Lane::Lasting))
+                        .unwrap()
+                        .0,
+                )
             };
             (0..3000).map(append).collect::<Vec<_>>()
         });

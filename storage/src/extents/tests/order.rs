@@ -17,21 +17,21 @@ use crate::position::Position;
 
 /// As many as a real extent has of a large file.
 const CHUNKS_PER_EXTENT: u64 = 63;
-const LARGE_BYTES: usize = INLINE_BYTES + 8;
+pub(super) const LARGE_BYTES: usize = INLINE_BYTES + 8;
 
 /// A node whose files have shorter chunks than their records say.
-struct Node {
-    fixture: Fixture,
-    stores: Copies,
+pub(super) struct Node {
+    pub(super) fixture: Fixture,
+    pub(super) stores: Copies,
     chunk_bytes: usize,
     /// The content of the other nodes.
-    contents: BTreeMap<Hash, Bytes>,
+    pub(super) contents: BTreeMap<Hash, Bytes>,
     /// The chunks of each file, each once.
-    files: Vec<Vec<Hash>>,
+    pub(super) files: Vec<Vec<Hash>>,
 }
 
 impl Node {
-    fn new(chunk_bytes: usize) -> Node {
+    pub(super) fn new(chunk_bytes: usize) -> Node {
         let fixture = Fixture::new();
         let stores = open(&fixture, chunk_bytes);
         let voters = v1::Membership { configs: vec![v1::Voters { ids: vec![0] }], nodes: vec![0] };
@@ -44,7 +44,7 @@ impl Node {
         self.stores = open(&self.fixture, self.chunk_bytes);
     }
 
-    fn apply(&self, kind: Kind) {
+    pub(super) fn apply(&self, kind: Kind) {
         let catalogue = &self.stores.catalogue;
         let at = Position { index: catalogue.applied().at.unwrap().index + 1, ..Position::default() };
         let commands = vec![v1::Command { operation: None, kind: Some(kind) }];
@@ -54,7 +54,7 @@ impl Node {
     }
 
     /// Commits a file that repeats `distinct` chunks until it has `count`. Only the other nodes have them.
-    fn commit(&mut self, name: &str, distinct: usize, count: usize) {
+    pub(super) fn commit(&mut self, name: &str, distinct: usize, count: usize) {
         let mut hashes = Vec::new();
         for _ in 0..distinct {
             let mut data = self.contents.len().to_le_bytes().to_vec();
@@ -91,7 +91,7 @@ impl Node {
     }
 
     /// Runs repair until nothing is missing.
-    async fn repair(&self, silence: Duration) {
+    pub(super) async fn repair(&self, silence: Duration) {
         let task = self.repair_task(silence);
         let whole = async {
             while self.stores.chunks.missing_count() > 0 {
@@ -106,7 +106,7 @@ impl Node {
 
     /// Of the held chunks that have a predecessor in their file, returns the percentage that is the next live record after it.
     fn contiguous_percent(&self) -> f64 {
-        let locate = |hash| self.stores.chunks.index.locate(hash).unwrap();
+        let locate = |hash| self.stores.chunks.index.held(hash).unwrap().iter().next();
         let files: Vec<Vec<Location>> =
             self.files.iter().map(|file| file.iter().filter_map(locate).collect()).collect();
         let mut on_disk = files.concat();
@@ -118,7 +118,7 @@ impl Node {
     }
 
     #[track_caller]
-    fn assert_contiguous(&self, after: &str, percent: f64) {
+    pub(super) fn assert_contiguous(&self, after: &str, percent: f64) {
         let measured = self.contiguous_percent();
         println!("{after}: {measured:.1} % of the chunks follow their predecessor");
         assert!(measured >= percent, "{after}: {measured} %");

@@ -4,9 +4,8 @@ use std::ops::Range;
 
 use parking_lot::Mutex;
 
+use super::super::ChunkError;
 use super::super::handles::Handles;
-use super::super::record::Location;
-use super::super::{ChunkError, rows};
 use super::*;
 use crate::extents::compact::compact_one;
 use crate::extents::free::{free_some, unlink_some};
@@ -66,7 +65,8 @@ fn moved_while_read() {
     let index = Arc::new(SpyIndex { rows: fixture.backend.clone(), ..SpyIndex::default() });
     let config = Config { extent_bytes: 4096, reserve_bytes: 0, after_crash: false };
     let chunks = fixture.try_open(index.clone(), config).unwrap();
-    let old = || Some(rows::location(&Location { extent: 99, offset: 128, length: 700 }));
+    let old =
+        || Some([&99u64.to_be_bytes()[..], &128u64.to_be_bytes(), &700u32.to_be_bytes()].concat().into());
     *index.old.lock() = old();
     assert_eq!(chunks.payload(&hash).unwrap().unwrap().offset, 128 + 48);
     *index.old.lock() = old();

@@ -2,15 +2,19 @@
 //!
 //! # Invariants
 //! - A chunk is dropped only if it is still surplus under the same placement, and nothing has pinned it since the drop began.
+//! - A node that has to store a form drops its others only if it has held that one since the drop began.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::HAVE_HASHES;
+use gossamer_records::placement::Forms;
 use gossamer_records::v1::Placement;
 use gossamer_world::known_bug::{self, KnownBug};
 
+use super::{Cause, Need};
+use crate::extents::held::Held;
 use crate::extents::index::{Index, IndexGuard};
 use crate::extents::{ChunkError, rows};
 use crate::kv::backend::BackendError;
@@ -21,8 +25,34 @@ use crate::kv::transaction::Transaction;
 pub(crate) struct PendingDrop {
     number: u64,
     pub(crate) placement: Arc<Placement>,
-    /// In order.
-    pub(crate) hashes: Vec<Hash>,
+    /// The forms that are to go, and what the node keeps.
+    pub(crate) chunks: BTreeMap<Hash, (Forms, OwnForm)>,
+}
+
+/// The state of the form that a node has to store of a chunk with surplus.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum OwnForm {
+    NotNeeded,
+    Held,
+    /// A whole copy stands in for it.
+    Uncut,
+    Missing,
+}
+
+impl OwnForm {
+    fn of(need: Need, held: &Held) -> OwnForm {
+        match need.form() {
+            None => OwnForm::NotNeeded,
+            Some(wanted) if held.get(wanted).is_some() => OwnForm::Held,
+            Some(_) if need.is_unmet_by(held.forms()) => OwnForm::Missing,
+            Some(_) => OwnForm::Uncut,
+        }
+    }
+
+    fn allows_drop(self) -> bool {
+        matches!(self, OwnForm::NotNeeded | OwnForm::Held)
+            || known_bug::is_back(KnownBug::DroppedBeforeOwnPiece)
+    }
 }
 
 impl Index {
@@ -34,21 +64,29 @@ impl Index {
     pub(in crate::extents) fn is_surplus(&self, hash: &Hash) -> Result<bool, BackendError> {
         Ok(self.backend.get(&rows::key(b'S', hash))?.is_some())
     }
+
+    /// Returns the extents that have the surplus of a chunk.
+    pub(crate) fn surplus_extents(&self, hash: &Hash) -> Result<Vec<u64>, BackendError> {
+        Ok(self.need(hash)?.list_surplus(&self.held(hash)?).map(|at| at.extent).collect())
+    }
 }
 
 impl IndexGuard<'_> {
     /// Notes a pending drop for those of the `candidates` that are surplus.
     pub(crate) fn begin_drop(self, candidates: BTreeSet<Hash>) -> Result<PendingDrop, ChunkError> {
-        let mut hashes = Vec::new();
+        let mut chunks = BTreeMap::new();
         for hash in candidates {
             if self.is_surplus(&hash)? {
-                hashes.push(hash);
+                let need = self.need(&hash)?;
+                let held = self.held(&hash)?;
+                let forms = need.list_surplus(&held).map(|at| at.form).collect();
+                chunks.insert(hash, (forms, OwnForm::of(need, &held)));
             }
         }
         let mut share = self.share.lock();
-        share.pending = hashes.iter().copied().collect();
+        share.pending = chunks.keys().copied().collect();
         share.drops += 1;
-        Ok(PendingDrop { number: share.drops, placement: share.placement.clone(), hashes })
+        Ok(PendingDrop { number: share.drops, placement: share.placement.clone(), chunks })
     }
 
     /// Takes a chunk out of the pending drop, because somebody is about to count on this copy.
@@ -68,25 +106,32 @@ impl IndexGuard<'_> {
         permitted.retain(|hash| share.drops == begun.number && share.pending.remove(hash));
         drop(share);
 
-        let (mut txn, mut dropped) = (Transaction::new(&*self.backend), Vec::new());
+        let mut txn = Transaction::new(&*self.backend);
+        let mut dropped = Vec::new();
+        let mut records = Vec::new();
         for hash in permitted {
-            if self.is_elsewhere(&hash)?
-                && let Some(at) = self.locate(&hash)?
-            {
-                txn.remove(rows::of(b'L', &hash));
-                dropped.push((hash, at));
+            let Some((forms, own)) = begun.chunks.get(&hash) else { continue };
+            let need = self.need(&hash)?;
+            let held = self.held(&hash)?;
+            let leaving: Vec<_> = need.list_surplus(&held).filter(|at| forms.contains(at.form)).collect();
+            if own.allows_drop() && OwnForm::of(need, &held) == *own && !leaving.is_empty() {
+                let mut staying = self.held_row(&hash)?;
+                staying.retain(|at| !leaving.contains(at));
+                txn.write(rows::of(b'L', &hash), staying.encode());
+                records.extend(leaving);
+                dropped.push(hash);
             }
-            self.reconcile(&mut txn, &hash)?;
+            self.reconcile(&mut txn, &hash, Cause::Other)?;
         }
         self.backend.write(txn.into_batch())?;
-        dropped.iter().for_each(|(_, at)| self.disks.lose(at));
+        records.iter().for_each(|at| self.disks.lose(at));
 
         let mut share = self.share.lock();
-        share.dropped_bytes += dropped.iter().map(|(_, at)| at.span()).sum::<u64>();
+        share.dropped_bytes += records.iter().map(|at| at.span()).sum::<u64>();
         if share.dropped_bytes >= self.disks.folder().extent_bytes {
             share.dropped_bytes = 0;
             self.held.wake_collect();
         }
-        Ok(dropped.into_iter().map(|(hash, _)| hash).collect())
+        Ok(dropped)
     }
 }

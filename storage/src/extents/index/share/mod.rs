@@ -6,7 +6,8 @@
 //!
 //! # Invariants
 //! - Every node has all references. A named chunk is *wanted* if its shard is assigned here, or if one of its references is not bulk.
-//! - Only wanted chunks are missing, and only the others are surplus. After a start or a change of the shards, a pass makes that true
+//! - Only wanted chunks are missing, and only if no whole copy stands in for the wanted form. Every other form is surplus.
+//!   After a start or a change of the shards, a pass makes that true
 //!   again, and counts as a missing chunk until it ends.
 
 mod drop;
@@ -18,14 +19,16 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use gossamer_records::hash::Hash;
-use gossamer_records::placement::Shards;
+use gossamer_records::placement::{Form, Shard, Shards};
 use gossamer_records::v1::Placement;
+use gossamer_world::known_bug::{KnownBug, is_back};
 
-pub(crate) use self::drop::PendingDrop;
+pub(crate) use self::drop::{OwnForm, PendingDrop};
 pub use self::room::{BulkRefusal, BulkSpace};
-pub(super) use self::wanted::Need;
+pub(crate) use self::wanted::suffices;
+pub(super) use self::wanted::{Cause, Need};
 use super::{Index, IndexGuard};
-use crate::extents::rows;
+use crate::extents::rows::{self, Surplus};
 use crate::kv::backend::BackendError;
 
 /// What the owner of a machine has decided about its bulk chunks.
@@ -48,8 +51,11 @@ pub(super) struct Share {
     provision: Provision,
     placement: Arc<Placement>,
     shards: Shards,
+    /// The last placement that has changed the shards, or their forms.
+    positions: Arc<Placement>,
     pass: Pass,
-    surplus_bytes: u64,
+    /// The sums of all S rows.
+    surplus: Surplus,
     /// The chunks of the pending drop that nothing has pinned since it began.
     pending: BTreeSet<Hash>,
     /// Number of drops that were begun.
@@ -73,8 +79,9 @@ impl Default for Share {
             provision: Provision::default(),
             placement: Arc::default(),
             shards: Shards::ALL,
+            positions: Arc::default(),
             pass: Pass::Done,
-            surplus_bytes: 0,
+            surplus: Surplus::default(),
             pending: BTreeSet::new(),
             drops: 0,
             dropped_bytes: 0,
@@ -88,17 +95,40 @@ impl Share {
         self.pending.clear();
         if let Some(node) = self.node {
             let shards = if self.provision.is_far { Shards::ALL } else { placement.shards_of(node) };
-            if shards != self.shards || (self.placement.index == 0 && placement.index > 0) {
-                (self.shards, self.pass) = (shards, Pass::After(None));
+            if shards != self.shards || self.changes_forms(node, &placement) {
+                self.shards = shards;
+                self.positions = placement.clone();
+                self.pass = Pass::After(None);
+                self.room.renew_headroom();
+            }
+            let is_first = self.placement.index == 0 && placement.index > 0;
+            // Chunks that were moving are endangered from now on.
+            if is_first || (self.placement.is_orderly && !placement.is_orderly) {
+                self.pass = Pass::After(None);
             }
         }
         self.placement = placement;
     }
 
+    fn changes_forms(&self, node: u64, next: &Placement) -> bool {
+        let has_shifted = |shard| self.positions.form_of(node, shard) != next.form_of(node, shard);
+        self.positions.data_pieces != next.data_pieces
+            || (next.has_parity() && Shard::all().any(has_shifted) && !is_back(KnownBug::ShiftedRowUnnoticed))
+    }
+
+    fn form_of(&self, hash: &Hash) -> Option<Form> {
+        match self.node {
+            Some(node) if self.positions.has_parity() && !self.provision.is_far => {
+                self.positions.form_of(node, Shard::of(hash))
+            }
+            _ => self.shards.covers(hash).then_some(Form::Whole),
+        }
+    }
+
     /// Notes that all references, and with them all rows of surplus, were removed.
     pub(super) fn reset(&mut self) {
         self.pending.clear();
-        self.surplus_bytes = 0;
+        self.surplus = Surplus::default();
     }
 }
 
@@ -106,6 +136,22 @@ impl Index {
     /// Whether the shard of this chunk is assigned to this node.
     pub(crate) fn is_assigned(&self, hash: &Hash) -> bool {
         self.share.lock().shards.covers(hash)
+    }
+
+    /// The form in which this node has to store the chunk, if it is bulk.
+    pub(crate) fn assigned_form(&self, hash: &Hash) -> Option<Form> {
+        self.share.lock().form_of(hash)
+    }
+
+    /// Whether this node stores bulk chunks only as pieces.
+    pub(crate) fn has_parity(&self) -> bool {
+        let share = self.share.lock();
+        share.placement.has_parity() && !share.provision.is_far
+    }
+
+    /// Whether the placement says that the chunks which it moves are safe meanwhile. Does not block.
+    pub fn is_orderly(&self) -> bool {
+        self.share.lock().placement.is_orderly
     }
 
     /// Whether the pass over the references has yet to end. Does not block.
@@ -125,7 +171,12 @@ impl Index {
 
     /// Returns the bytes of the named chunks that are held but not wanted. Does not block.
     pub fn surplus_bytes(&self) -> u64 {
-        self.share.lock().surplus_bytes
+        self.share.lock().surplus.bytes
+    }
+
+    /// Returns the bytes of the wanted pieces for which whole copies still stand in. Does not block.
+    pub fn uncut_bytes(&self) -> u64 {
+        self.share.lock().surplus.uncut_bytes
     }
 
     /// Whether the cluster has ever had a placement. If not, every named chunk is wanted, and there is no surplus.
@@ -137,10 +188,15 @@ impl Index {
 impl IndexGuard<'_> {
     /// Tells the store which node it belongs to.
     pub fn assume(self, node: u64, provision: Provision) -> Result<(), BackendError> {
-        let mut surplus_bytes = 0;
-        self.for_each_row(b'S', |_, value| rows::read_number(value).map(|bytes| surplus_bytes += bytes))?;
+        let mut sums = Surplus::default();
+        self.for_each_row(b'S', |_, value| {
+            rows::read_surplus(value).map(|surplus| {
+                sums.bytes += surplus.bytes;
+                sums.uncut_bytes += surplus.uncut_bytes;
+            })
+        })?;
         let mut share = self.share.lock();
-        (share.node, share.provision, share.surplus_bytes) = (Some(node), provision, surplus_bytes);
+        (share.node, share.provision, share.surplus) = (Some(node), provision, sums);
         // The last run may have ended during a pass, so the placement counts as the first.
         let placement = std::mem::take(&mut share.placement);
         share.follow(placement);

@@ -1,7 +1,7 @@
 //! How many bulk chunks a node takes, with `copies N` or as an arbiter. Whether they fit on a disk is decided when they are written.
 //!
 //! # What it does not guarantee
-//! - The limit is not exact: all chunks over 64 KiB count as bulk and no others, and concurrent writes do not see each other.
+//! - The limit is not exact: all pieces and all chunks over 64 KiB count as bulk and no others, and concurrent writes do not see each other.
 
 use std::io;
 use std::time::Duration;
@@ -12,10 +12,14 @@ use tokio::time::Instant;
 
 use super::wanted::Need;
 use crate::extents::index::Index;
+use crate::extents::rows::payload_length;
 use crate::kv::backend::BackendError;
 
 /// How long a node asks for Collects after a refusal: longer than two hurried ones take.
 const REFUSAL_MEMORY: Duration = Duration::from_secs(30);
+
+/// While it converts, repair leaves the space divided by this to uploads, but no more than half of the room that it has found.
+const HEADROOM_DIVISOR: u64 = 50;
 
 /// A node's space for bulk chunks, in bytes.
 #[derive(Clone, Copy, Debug, Default)]
@@ -50,6 +54,14 @@ pub(super) struct Account {
     /// What they held when that could last be read.
     held_bytes: u64,
     refused_at: Option<Instant>,
+    /// The room that repair leaves to uploads while surplus is about to go, once it is known.
+    headroom: Option<u64>,
+}
+
+impl Account {
+    pub(super) fn renew_headroom(&mut self) {
+        self.headroom = None;
+    }
 }
 
 /// Judges how many more bulk chunks the node takes.
@@ -92,7 +104,9 @@ impl BulkRoom<'_> {
             total,
             is_limited: share.provision.space_bytes == Some(total),
             room: for_uploads(total).saturating_sub(held),
-            assigned: held.saturating_sub(unnamed + share.surplus_bytes) + missing,
+            assigned: held.saturating_sub(unnamed + share.surplus.bytes)
+                + missing
+                + share.surplus.uncut_bytes,
             needs_collect: unnamed > 0 && refused_at.is_some_and(|at| at.elapsed() < REFUSAL_MEMORY),
         }
     }
@@ -110,6 +124,22 @@ impl BulkRoom<'_> {
         self.index.share.lock().room.refused_at = Some(Instant::now());
         let is_coming = bytes <= for_uploads(total) && lacking <= self.index.unreferenced().garbage();
         Err(if is_coming { BulkRefusal::Freeing } else { BulkRefusal::Full(room) })
+    }
+
+    /// Whether repair should wait for drops, which will free the former forms of what it has converted. Does not block.
+    pub(crate) fn should_await_drops(&self) -> bool {
+        let BulkSpace { total, room, .. } = self.bulk_space();
+        let mut share = self.index.share.lock();
+        if !share.placement.may_have_pieces || share.surplus.bytes == 0 || total == 0 {
+            return false;
+        }
+        room < *share.room.headroom.get_or_insert_with(|| (total / HEADROOM_DIVISOR).min(room / 2))
+    }
+
+    /// Lets repair take half of the room that is left, because no drops have come.
+    pub(crate) fn lower_headroom(&self) {
+        let room = self.bulk_space().room;
+        self.index.share.lock().room.headroom = Some(room / 2);
     }
 
     /// Returns those of the missing chunks that repair should fetch now.
@@ -130,11 +160,11 @@ impl BulkRoom<'_> {
         for hash in missing {
             match self.index.need(&hash)? {
                 Need::Common => chosen.push(hash),
-                Need::Assigned(length) if u64::from(length) <= room => {
-                    room -= u64::from(length);
+                Need::Assigned(length, form) if u64::from(payload_length(form, length)) <= room => {
+                    room -= u64::from(payload_length(form, length));
                     chosen.push(hash);
                 }
-                Need::Assigned(_) => self.index.share.lock().room.refused_at = Some(Instant::now()),
+                Need::Assigned(..) => self.index.share.lock().room.refused_at = Some(Instant::now()),
                 Need::Unnamed | Need::Elsewhere => {}
             }
         }

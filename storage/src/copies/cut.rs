@@ -1,0 +1,35 @@
+//! Prepares the drop of whole copies under a placement with parity (ADR 144). The holder cuts each chunk: to store its own piece, and
+//! again to know the checksums that the pieces of all assignees must have.
+
+use std::collections::BTreeMap;
+
+use gossamer_records::hash::Hash;
+use gossamer_records::placement::{Form, PieceId, Shard};
+use gossamer_world::known_bug::{KnownBug, is_back};
+
+use super::Copies;
+use crate::extents::{ChunkError, Pieces, Purpose};
+use crate::parity::Piece;
+
+/// The checksums of pieces, as cuts of whole copies have given them.
+pub(super) type Checksums = BTreeMap<(Hash, PieceId), u64>;
+
+/// Cuts those of the chunks whose whole copies are surplus, in this order.
+pub(super) fn cut_all(copies: &Copies, hashes: &[Hash]) -> Result<Checksums, ChunkError> {
+    let placement = copies.catalogue.placement();
+    let mut checksums = Checksums::new();
+    for hash in hashes.iter().filter(|_| placement.has_parity()) {
+        if !copies.chunks.index.is_elsewhere(hash)? {
+            continue;
+        }
+        let Some(chunk) = copies.chunks.get_if_intact(hash, Form::Whole)? else { continue };
+        for (node, form) in placement.forms_of(Shard::of(hash)) {
+            let Form::Piece(id) = form else { continue };
+            if node == copies.node && !is_back(KnownBug::DroppedBeforeOwnPiece) {
+                Pieces(&copies.chunks).cut(*hash, &chunk, id, Purpose::Replace)?;
+            }
+            checksums.insert((*hash, id), Piece::cut(hash, &chunk, id).head().checksum);
+        }
+    }
+    Ok(checksums)
+}
