@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154 # ./test sets `built` and `results`
 # The parts of `./test --long`, which sources this file. Each prints its results; docs/design/reliability.md explains the figures.
 
-long_parts=(suite packages image arm windows seeds drops bugs relays journeys laptops repositories disks idle releases sizes start s3 webdav address alerts shares mounts volumes nemesis spread back power two failover far fuzz soak overload)
+long_parts=(suite packages image arm windows seeds codes drops bugs relays journeys laptops repositories disks idle releases sizes start s3 webdav address alerts shares mounts volumes nemesis spread back power two failover far fuzz soak overload)
 
 # Builds the packages, and unpacks the program as target/gossamer.
 package() {
@@ -30,7 +30,8 @@ long_packages() {
 }
 
 long_seeds() { "$built/gossamer-sim" seeds "${GOSSAMER_SEEDS:-0..10000}"; }
-long_drops() { "$built/gossamer-sim" drops 0..20000; }
+long_drops() { "$built/gossamer-sim" drops 0..20000 && "$built/gossamer-sim" drops 0..20000 --parity; }
+long_codes() { "$built/gossamer-sim" seeds "${GOSSAMER_PARITY_SEEDS:-0..1000}" --parity; }
 long_bugs() { "$built/gossamer-sim" bugs; }
 long_relays() { "$built/gossamer-sim" relays 0..3; }
 long_journeys() { "$built/gossamer-journeys" seeds "$seed..$((seed + 2000))"; }

@@ -15,6 +15,7 @@
 //! - [`fstab`]: what a machine reports about its mounts; [`certificate`]: files with certificates and keys
 //! - [`neighbour`]: ARP and neighbour discovery; [`shares`]: the setting of that name; [`logon`]: Samba's audit log
 //! - [`volumes`]: Docker's requests to the plugin, and what Compose prints; [`picture`]: what thumbnails are made of
+//! - [`piece`]: pieces of chunks, from disks and other nodes
 //! - [`git_index`]: the index of a git repository in a paired folder
 //! - `libfuzzer/`: one program for each target, which only cargo-fuzz builds; the script `run` runs them
 //! - `corpus/`: inputs that once reached new code, and inputs that found a bug
@@ -59,6 +60,7 @@ pub mod name;
 pub mod neighbour;
 pub mod patch;
 pub mod picture;
+pub mod piece;
 pub mod policy;
 pub mod proof;
 pub mod question;
@@ -127,6 +129,7 @@ pub const TARGETS: [FuzzTarget; 45] = [
     ("bundle", bundle::run),
     ("transaction", transaction::run),
     ("git_index", git_index::run),
+    ("piece", piece::run),
 ];
 
 /// Runs a future to completion.

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::process::{Command, ExitCode};
 
 use anyhow::Result;
-use gossamer_sim::setup::TWO_MACHINE_SEEDS;
+use gossamer_sim::setup::{PARITY_SEEDS, TWO_MACHINE_SEEDS};
 use gossamer_world::known_bug::KnownBug;
 
 use crate::seeds;
@@ -32,7 +32,14 @@ fn symptom(bug: KnownBug) -> &'static str {
         | KnownBug::DroppedDuringReplay
         | KnownBug::FolderCountedTwice
         | KnownBug::DrainedWithoutPlacement
-        | KnownBug::ArbiterCountedAsWhole => LOST_COPY,
+        | KnownBug::ArbiterCountedAsWhole
+        | KnownBug::SealedWithoutSparePiece
+        | KnownBug::DroppedBeforeOwnPiece
+        | KnownBug::PiecesOfTwoCodesMixed
+        | KnownBug::ShiftedRowUnnoticed
+        | KnownBug::DeduplicatedAgainstTornSet
+        | KnownBug::WrongParityTrusted
+        | KnownBug::AnyPieceCountsAsHealthy => LOST_COPY,
         KnownBug::LeadsWithoutDisk => "although a majority can store",
         KnownBug::ConfirmedOnFailedDisk => "have its chunks on disk",
         KnownBug::WriteOfEndedSession => "whose session had ended",
@@ -70,6 +77,12 @@ fn last_found_by(bug: KnownBug) -> u64 {
         KnownBug::FolderCountedTwice => 7,
         KnownBug::DrainedWithoutPlacement => 8,
         KnownBug::ArbiterCountedAsWhole => 9,
+        KnownBug::SealedWithoutSparePiece => PARITY_SEEDS,
+        KnownBug::DroppedBeforeOwnPiece => PARITY_SEEDS + 1,
+        KnownBug::PiecesOfTwoCodesMixed => PARITY_SEEDS + 2,
+        KnownBug::ShiftedRowUnnoticed | KnownBug::AnyPieceCountsAsHealthy => PARITY_SEEDS + 3,
+        KnownBug::DeduplicatedAgainstTornSet => PARITY_SEEDS + 4,
+        KnownBug::WrongParityTrusted => PARITY_SEEDS + 5,
         KnownBug::CommittedWithoutPartner | KnownBug::ReleasedOnlyInMemory => TWO_MACHINE_SEEDS,
         KnownBug::SealedBeforePairing => TWO_MACHINE_SEEDS + 4,
         KnownBug::LeadsWithoutPartner => TWO_MACHINE_SEEDS + 2,
@@ -82,8 +95,11 @@ pub(crate) fn run(bug: Option<KnownBug>, seeds: Range<u64>) -> Result<ExitCode> 
     let mut all_found = true;
     for bug in KnownBug::SIMULATED.into_iter().filter(|other| bug.is_none_or(|bug| bug == *other)) {
         let first = last_found_by(bug);
-        let seeds =
-            if first < TWO_MACHINE_SEEDS { seeds.clone() } else { seeds::of_two_machines(seeds.clone()) };
+        let seeds = match first {
+            ..TWO_MACHINE_SEEDS => seeds.clone(),
+            TWO_MACHINE_SEEDS..PARITY_SEEDS => seeds::of_two_machines(seeds.clone()),
+            PARITY_SEEDS.. => seeds::with_parity(seeds.clone()),
+        };
         let found = std::iter::once(first).chain(seeds.clone()).find_map(|seed| {
             let why = match symptom(bug) {
                 LOST_COPY => run_drops(seed, bug)?,

@@ -94,6 +94,22 @@ pub const TWO_MACHINE_EVENTS: &[&str] = &[
     "takeover: BothReturn",
 ];
 
+/// The same for runs with parity.
+pub const PARITY_EVENTS: &[&str] = &[
+    "placed with copies 2+1",
+    "placed with copies 3+1",
+    "placed with copies 2+2",
+    "placed with copies 3+2",
+    "placed with copies 2",
+    "placed with copies all",
+    "placed: Draining",
+    "placed: Absent",
+    "chunks decoded after a commit",
+    "chunks decoded after a drop",
+    "fault: wipe",
+    "damage found by a node",
+];
+
 impl Coverage {
     /// Adds the counts of another run.
     pub fn add(&mut self, other: &Coverage) {

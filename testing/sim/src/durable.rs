@@ -1,19 +1,21 @@
 //! Checks that acknowledged data is on a majority of disks, by reading the disks themselves in the state that a power loss would leave now.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use gossamer_cluster_node::storage::disks::extents_dir;
-use gossamer_cluster_node::storage::extents::absent_from;
+use gossamer_cluster_node::storage::extents::{absent_from, find_forms};
 use gossamer_cluster_node::storage::log::{self, Log};
 use gossamer_proto::hash::Hash;
+use gossamer_proto::placement::Form;
 use gossamer_world::memory::Memory;
 use gossamer_world::{Files, World};
 use tokio::runtime::Builder;
 
 use crate::coverage::Counter;
+use crate::decode::{Content, find_fatal_loss};
 use crate::faults::chunk_disks;
 use crate::host::SEGMENT_BYTES;
 use crate::ledger::Ledger;
@@ -104,15 +106,21 @@ pub fn check_copies<'a>(
     excused: Option<String>,
     ledger: &Ledger,
 ) -> Result<()> {
-    let Obligation { after, chunks, copies } = obligation;
+    let Obligation { after, chunks, copies, may_have_pieces } = obligation;
+    if *may_have_pieces {
+        return check_decodable(obligation, disks, excused, ledger);
+    }
     let mut holders: BTreeMap<Hash, BTreeSet<&str>> =
         chunks.iter().map(|hash| (*hash, excused.as_deref().into_iter().collect())).collect();
     for (host, disk) in
         disks.filter(|(host, _)| host.starts_with("node") && Some(*host) != excused.as_deref())
     {
         holders.retain(|_, hosts| hosts.len() < *copies);
-        let known: Vec<Hash> =
-            holders.keys().copied().filter(|hash| !ledger.copies(|all| all.is_unknown(host, hash))).collect();
+        let known: Vec<Hash> = holders
+            .keys()
+            .copied()
+            .filter(|hash| !ledger.copies(|all| all.is_unknown(host, hash, Form::Whole)))
+            .collect();
         let lacking = if known.is_empty() { Vec::new() } else { absent(disk, &known)? };
         for hash in known.into_iter().filter(|hash| !lacking.contains(hash)) {
             holders.entry(hash).or_default().insert(host);
@@ -122,6 +130,48 @@ pub fn check_copies<'a>(
     ensure!(holders.is_empty(), "after {after}, fewer than {copies} copies are left: {holders:?}");
     ledger.counter().happened(&format!("copies counted after {after}"));
     Ok(())
+}
+
+/// Decodes each chunk from the durable bytes, with any machines removed whose loss it has to survive. The `excused` one is among those.
+fn check_decodable<'a>(
+    Obligation { after, chunks, copies, .. }: &Obligation,
+    disks: impl Iterator<Item = (&'a str, &'a Memory)>,
+    excused: Option<String>,
+    ledger: &Ledger,
+) -> Result<()> {
+    let Some(losses) = copies.checked_sub(1 + usize::from(excused.is_some())) else { return Ok(()) };
+    let mut held: BTreeMap<Hash, BTreeMap<&str, Content>> =
+        chunks.iter().map(|hash| (*hash, BTreeMap::new())).collect();
+    for (host, disk) in
+        disks.filter(|(host, _)| host.starts_with("node") && Some(*host) != excused.as_deref())
+    {
+        let disk = disk.durable_copy();
+        for dir in list_extent_dirs().filter(|dir| disk.exists(dir).unwrap_or(false)) {
+            for ((hash, form), payload) in
+                find_forms(&disk, &dir, chunks).context("durable extents cannot be read")?
+            {
+                if !ledger.copies(|all| all.is_unknown(host, &hash, form)) {
+                    held.entry(hash).or_default().entry(host).or_default().insert(form, payload);
+                }
+            }
+        }
+    }
+    for (hash, machines) in &held {
+        let forms: Vec<_> =
+            machines.iter().map(|(host, content)| (host, Vec::from_iter(content.keys()))).collect();
+        let fatal = find_fatal_loss(hash, machines, losses);
+        ensure!(
+            fatal.is_none(),
+            "after {after}, too few copies are left of {hash:?} without {fatal:?}: {forms:?}"
+        );
+    }
+    ledger.counter().happened(&format!("chunks decoded after {after}"));
+    Ok(())
+}
+
+fn list_extent_dirs() -> impl Iterator<Item = PathBuf> {
+    let of_chunk_disks = chunk_disks::PATHS.into_iter().chain([chunk_disks::UNMOUNTED_PATH]).map(extents_dir);
+    of_chunk_disks.chain(["/node/extents".into()])
 }
 
 /// Whether one of the disks of this host passes the test.
@@ -164,9 +214,8 @@ pub(crate) fn read_durable_log<T>(
 /// Those of the chunks that the extents on a disk lack.
 pub(crate) fn absent(disk: &Memory, chunks: &[Hash]) -> Result<Vec<Hash>> {
     let disk = disk.durable_copy();
-    let of_chunk_disks = chunk_disks::PATHS.into_iter().chain([chunk_disks::UNMOUNTED_PATH]).map(extents_dir);
     let mut absent = chunks.to_vec();
-    for dir in of_chunk_disks.chain(["/node/extents".into()]) {
+    for dir in list_extent_dirs() {
         if !absent.is_empty() && disk.exists(&dir)? {
             absent = absent_from(&disk, &dir, &absent).context("durable extents cannot be read")?;
         }

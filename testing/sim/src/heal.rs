@@ -48,11 +48,11 @@ pub async fn judge(
         client.configure("scrub-every", SCRUB_INTERVAL_MS).await?;
     }
     if setup.spread.is_some() {
-        spread::begin(&client).await?;
+        spread::begin(&client, setup).await?;
     }
     state.phase.set(Phase::Working);
     if let Some(seed) = setup.spread {
-        spread::administer(&client, &state, SmallRng::seed_from_u64(seed)).await;
+        spread::administer(&client, setup, &state, SmallRng::seed_from_u64(seed)).await;
         spread::end_drains(&client, Instant::now() + RECOVERY_TIMEOUT).await?;
     }
     state.reaches(Phase::Repaired).await;

@@ -12,6 +12,7 @@
 //! - the crate `history`: the answers that clients got, and whether that is linearizable
 //! - [`panics`]: panics in tasks that nothing waits for
 //! - [`spread`]: clusters with `copies N` or an arbiter; [`drops`]: the rules for dropping copies, with only the stores of four nodes
+//! - `decode`: whether the pieces on some machines give their chunk
 //! - [`partner`]: what must hold at every commit of two machines; [`takeover`]: the loss of one of them, at the end of such a run
 //! - [`tree`]: the replication tree of a thousand nodes; [`drip`]: a registry without a server, with a thousand members. Both run only the
 //!   real state machines, not whole services
@@ -32,6 +33,7 @@
 //! - Paused processes: a process's network can be frozen, but its clock goes on.
 
 pub mod coverage;
+mod decode;
 pub mod drip;
 pub mod drops;
 pub mod durable;

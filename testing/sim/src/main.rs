@@ -50,6 +50,9 @@ enum Command {
         /// Run clusters of two machines, by adding 1000000000 to each seed
         #[arg(long)]
         two: bool,
+        /// Run clusters that switch among codes and whole copies, by adding 2000000000 to each seed
+        #[arg(long, conflicts_with = "two")]
+        parity: bool,
     },
     /// Simulate a tree of a thousand nodes that are killed, join, leave and come back; print the worst outcome of all seeds
     Tree {
@@ -95,6 +98,9 @@ enum Command {
         /// Reintroduce this known bug: a name that `bugs` prints
         #[arg(long, value_parser = bug)]
         bug: Option<KnownBug>,
+        /// Use placements with parity, and decode the chunk, by adding 2000000000 to each seed
+        #[arg(long)]
+        parity: bool,
     },
     /// Simulate a far replica whose link and power fail, destroy all home machines, and check each file; print the outcome of each seed
     Far {
@@ -130,10 +136,12 @@ fn bug(name: &str) -> Result<KnownBug> {
 fn main() -> Result<ExitCode> {
     match Arguments::parse().command {
         Command::Seed { seed, trace, bug, json } => run_one(seed, trace, bug, json),
-        Command::Seeds { seeds, jobs, two: false } => seeds::run(seeds, jobs),
-        Command::Seeds { seeds, jobs, two: true } => seeds::run(seeds::of_two_machines(seeds), jobs),
+        Command::Seeds { seeds, jobs, two: true, .. } => seeds::run(seeds::of_two_machines(seeds), jobs),
+        Command::Seeds { seeds, jobs, parity: true, .. } => seeds::run(seeds::with_parity(seeds), jobs),
+        Command::Seeds { seeds, jobs, .. } => seeds::run(seeds, jobs),
         Command::Bugs { bug, seeds } => bugs::run(bug, seeds),
-        Command::Drops { seeds, bug } => run_drops(seeds, bug),
+        Command::Drops { seeds, bug, parity: true } => run_drops(seeds::with_parity(seeds), bug),
+        Command::Drops { seeds, bug, .. } => run_drops(seeds, bug),
         Command::Far { seeds } => run_topics(seeds, |seed| far::run(seed, &mut kernel::set_elapsed)),
         Command::Tree { seeds, nodes } => run_trees(seeds, nodes.into()),
         Command::Drip { seeds, nodes } => run_meshes(seeds, nodes.into()),

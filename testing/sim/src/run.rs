@@ -74,7 +74,8 @@ pub fn seed(seed: u64, set_time: &mut dyn FnMut(Duration)) -> Result<Outcome> {
         .with_transactions_for(seed)
         .with_size_for(seed)
         .with_level_for(seed)
-        .with_two_machines_for(seed);
+        .with_two_machines_for(seed)
+        .with_parity_for(seed);
     let plan = plan::draw(&mut random, &setup);
     tracing::info!(seed, ?setup, "run");
     let mut sim = Builder::new()

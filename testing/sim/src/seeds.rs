@@ -9,9 +9,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use gossamer_sim::coverage::{Coverage, REQUIRED_EVENTS, TWO_MACHINE_EVENTS};
+use gossamer_sim::coverage::{Coverage, PARITY_EVENTS, REQUIRED_EVENTS, TWO_MACHINE_EVENTS};
 use gossamer_sim::run::Outcome;
-use gossamer_sim::setup::TWO_MACHINE_SEEDS;
+use gossamer_sim::setup::{PARITY_SEEDS, TWO_MACHINE_SEEDS};
 use gossamer_world::known_bug::KnownBug;
 
 /// Time limit for one seed; beyond it the seed has failed.
@@ -25,6 +25,11 @@ const MALLOC_TUNABLES: &str = "glibc.malloc.mmap_threshold=33554432:glibc.malloc
 /// The corresponding seeds whose clusters have two machines.
 pub(crate) fn of_two_machines(seeds: Range<u64>) -> Range<u64> {
     seeds.start.saturating_add(TWO_MACHINE_SEEDS)..seeds.end.saturating_add(TWO_MACHINE_SEEDS)
+}
+
+/// The corresponding seeds whose clusters have parity.
+pub(crate) fn with_parity(seeds: Range<u64>) -> Range<u64> {
+    seeds.start.saturating_add(PARITY_SEEDS)..seeds.end.saturating_add(PARITY_SEEDS)
 }
 
 /// Runs the seeds and prints their combined results.
@@ -49,7 +54,11 @@ pub(crate) fn run(seeds: Range<u64>, jobs: Option<usize>) -> Result<ExitCode> {
     let totals = totals.into_inner().expect("nothing panics while holding it");
     totals.print(began.elapsed());
     let enough = seeds.end - seeds.start >= COVERING_SEEDS;
-    let required = if seeds.start < TWO_MACHINE_SEEDS { REQUIRED_EVENTS } else { TWO_MACHINE_EVENTS };
+    let required = match seeds.start {
+        ..TWO_MACHINE_SEEDS => REQUIRED_EVENTS,
+        TWO_MACHINE_SEEDS..PARITY_SEEDS => TWO_MACHINE_EVENTS,
+        PARITY_SEEDS.. => PARITY_EVENTS,
+    };
     let missing = if enough { totals.coverage.missing(required) } else { Vec::new() };
     for what in &missing {
         eprintln!("never happened: {what}");

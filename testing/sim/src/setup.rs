@@ -15,6 +15,9 @@ pub const CLIENT_HOSTS: usize = 2;
 /// From this seed on, clusters begin with two machines.
 pub const TWO_MACHINE_SEEDS: u64 = 1_000_000_000;
 
+/// From this seed on, clusters begin with `copies 2+1`, and have their usual size again.
+pub const PARITY_SEEDS: u64 = 2_000_000_000;
+
 /// The level of the latest release, at which clusters stay until they are upgraded.
 const RELEASED_LEVEL: u32 = 4;
 
@@ -53,6 +56,8 @@ pub struct Setup {
     pub chunk_disks: bool,
     /// Whether the cluster begins with `copies 2`. The number is the seed of its administrator.
     pub spread: Option<u64>,
+    /// Whether it begins with `copies 2+1` instead, and its administrator sets other codes, too.
+    pub has_parity: bool,
     /// Whether [`Setup::ARBITER_HOST`] is an arbiter.
     pub arbiter: bool,
     /// Whether the nodes are in three zones.
@@ -92,6 +97,7 @@ impl Setup {
             has_transactions: false,
             chunk_disks: copy.random(),
             spread: None,
+            has_parity: false,
             arbiter: false,
             zones: false,
             is_large: false,
@@ -109,7 +115,7 @@ impl Setup {
 
     /// Gives the seeds from [`TWO_MACHINE_SEEDS`] on two machines. In a quarter of them, a third one joins.
     pub fn with_two_machines_for(self, seed: u64) -> Self {
-        if seed < TWO_MACHINE_SEEDS {
+        if !(TWO_MACHINE_SEEDS..PARITY_SEEDS).contains(&seed) {
             return self;
         }
         let spares = usize::from(seed % 4 == 3);
@@ -121,6 +127,25 @@ impl Setup {
             spread: None,
             arbiter: false,
             zones: false,
+            ..self
+        }
+    }
+
+    /// Gives the seeds from [`PARITY_SEEDS`] on parity. Every other one has five nodes, and only those have zones or an arbiter.
+    pub fn with_parity_for(self, seed: u64) -> Self {
+        if seed < PARITY_SEEDS {
+            return self;
+        }
+        let has_five = seed % 2 == 1;
+        Setup {
+            nodes: if has_five { 5 } else { 3 },
+            spares: if has_five { 0 } else { self.spares },
+            highest: level::HIGHEST,
+            older: false,
+            spread: Some(seed),
+            has_parity: true,
+            arbiter: seed % 8 == 7,
+            zones: seed % 8 == 5,
             ..self
         }
     }

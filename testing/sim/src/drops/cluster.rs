@@ -17,20 +17,20 @@ use gossamer_world::memory::Memory;
 use super::machine::Machine;
 
 pub(super) const MACHINES: usize = 4;
-const NAME: &str = "files/large";
+pub(super) const NAME: &str = "files/large";
 /// The stores take the word of the record that this is bulk.
-const CONTENT: &[u8] = b"the only chunk";
+pub(super) const CONTENT: &[u8] = b"the only chunk";
 /// The first voters and the first placement.
 const FOUNDING_ENTRIES: usize = 2;
 
 pub(super) struct Cluster {
-    machines: Vec<Machine>,
+    pub(super) machines: Vec<Machine>,
     log: Vec<Entry>,
     /// Applies every entry at once, and stores nothing.
-    head: Machine,
+    pub(super) head: Machine,
     voters: Vec<u64>,
     /// The machines that the next placement drains.
-    draining: BTreeSet<usize>,
+    pub(super) draining: BTreeSet<usize>,
     /// The placement of the running seal, and the Collect number of each node that has confirmed.
     seal: Option<(Placement, BTreeMap<u64, u64>)>,
     /// How many machines have to hold the chunk.
@@ -105,6 +105,8 @@ impl Cluster {
             "answer" => {
                 for round in self.machines.iter_mut().filter_map(|machine| machine.round.as_mut()) {
                     if let Some(asked) = round.questions().get(&stores.node)
+                        && let checksums = round.checksums_for(stores.node, asked)
+                        && stores.compare_pieces(round.terms, asked, &checksums).is_ok()
                         && let Ok(missing) = stores.permit_drop(round.terms, asked)
                     {
                         round.confirmed(stores.node, &missing);
@@ -135,7 +137,7 @@ impl Cluster {
         Ok(())
     }
 
-    fn next_id(&mut self) -> u64 {
+    pub(super) fn next_id(&mut self) -> u64 {
         self.last_id += 1;
         self.last_id
     }
@@ -144,6 +146,14 @@ impl Cluster {
         let Some((placement, numbers)) = self.seal.take() else { return Ok(()) };
         let quorum = Quorum::new(&placement, &self.voters);
         let (size, lacking) = (quorum.size(), quorum.lacking(&numbers.keys().copied().collect::<Vec<_>>()));
+        if lacking == 0 && self.propose_commit(placement.index, numbers.into_values().min().unwrap_or(0))? {
+            self.promised = size;
+        }
+        Ok(())
+    }
+
+    /// Returns whether the commit was applied.
+    pub(super) fn propose_commit(&mut self, placed_under: u64, seal_number: u64) -> Result<bool> {
         let hash = Hash::join(&[Hash::of(CONTENT)]);
         let commit = v1::Commit {
             name: NAME.to_owned(),
@@ -151,14 +161,11 @@ impl Cluster {
             blake3: hash.clone(),
             chunks: hash,
             sealed_under: self.head.stores.catalogue.applied().membership_at.map(Into::into),
-            placed_under: placement.index,
-            seal_number: numbers.into_values().min().unwrap_or(0),
+            placed_under,
+            seal_number,
             ..Default::default()
         };
-        if lacking == 0 && matches!(self.propose(Kind::Commit(commit))?[..], [Applied::Written { .. }]) {
-            self.promised = size;
-        }
-        Ok(())
+        Ok(matches!(self.propose(Kind::Commit(commit))?[..], [Applied::Written { .. }]))
     }
 
     /// Assigns all shards to these machines. A single one is too few, as after a recovery.
@@ -185,7 +192,7 @@ impl Cluster {
         Ok(())
     }
 
-    fn listed(&self, at: usize, duty: Duty) -> PlacedNode {
+    pub(super) fn listed(&self, at: usize, duty: Duty) -> PlacedNode {
         PlacedNode {
             id: self.machines[at].stores.node,
             space_bytes: 1 << 30,
@@ -213,7 +220,7 @@ impl Cluster {
         Ok(())
     }
 
-    fn propose(&mut self, kind: Kind) -> Result<Vec<Applied>> {
+    pub(super) fn propose(&mut self, kind: Kind) -> Result<Vec<Applied>> {
         let commands = vec![v1::Command { operation: None, kind: Some(kind) }];
         self.append(Payload::Batch(v1::Batch { commands, ..Default::default() }))
     }

@@ -5,16 +5,34 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
+use bytes::Bytes;
 use gossamer_cluster_node::storage::catalogue::{Catalogue, Entry};
-use gossamer_cluster_node::storage::collect;
 use gossamer_cluster_node::storage::copies::{Copies, DropRound};
-use gossamer_cluster_node::storage::extents::{Chunks, Config, Provision};
+use gossamer_cluster_node::storage::extents::{Chunks, Config, Pieces, Provision};
 use gossamer_cluster_node::storage::kv::memory::Memory as Rows;
+use gossamer_cluster_node::storage::{collect, repair};
 use gossamer_proto::hash::Hash;
+use gossamer_proto::placement::Form;
 use gossamer_world::World;
 use gossamer_world::memory::Memory;
+use gossamer_world::network::BoxFuture;
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
 
+use crate::decode::Content;
 use crate::world::{self, Connections};
+
+/// Enough for one chunk, in simulated time.
+const REPAIR_TIME: Duration = Duration::from_millis(100);
+
+/// The chunk, if the other machines give it.
+struct Others(Option<Bytes>);
+
+impl repair::Source for Others {
+    fn fetch(&self, _: Vec<Hash>) -> BoxFuture<'_, Vec<(Hash, Bytes)>> {
+        Box::pin(async { self.0.iter().map(|chunk| (Hash::of(chunk), chunk.clone())).collect() })
+    }
+}
 
 pub(super) struct Machine {
     pub(super) stores: Copies,
@@ -57,6 +75,35 @@ impl Machine {
 
     pub(super) async fn free(&self) -> Result<()> {
         Ok(collect::sweep(&self.world, &self.stores.chunks, Duration::ZERO).await?)
+    }
+
+    /// Lets repair run, to which the other machines give this.
+    pub(super) async fn repair(&self, chunk: Option<Bytes>) -> Result<()> {
+        self.stores.chunks.index.bulk_room().measure_bulk_space()?;
+        let Copies { catalogue, chunks, .. } = self.stores.clone();
+        let running = repair::run(
+            self.world.clone(),
+            chunks,
+            catalogue,
+            Arc::new(Others(chunk)),
+            CancellationToken::new(),
+        );
+        // It never ends.
+        let _ = timeout(REPAIR_TIME, Box::pin(running)).await;
+        Ok(())
+    }
+
+    /// Reads all its forms of a chunk.
+    pub(super) fn content(&self, hash: &Hash) -> Result<Content> {
+        let mut content: Content =
+            self.stores.chunks.get_checked(hash)?.map(|chunk| (Form::Whole, chunk)).into_iter().collect();
+        for piece in Pieces(&self.stores.chunks).get_all(hash)? {
+            content.insert(
+                Form::Piece(piece.head().id),
+                [&piece.head().encode()[..], piece.body()].concat().into(),
+            );
+        }
+        Ok(content)
     }
 
     /// Whether it has the chunk, and would still have it after a power cut.

@@ -4,10 +4,11 @@
 //! pace. So a run takes milliseconds, and reaches orders of events that whole clusters hardly ever do.
 //!
 //! The first seeds are the [`SCHEDULES`] as they are written. Each later one joins several of them, on other machines, leaves steps out and
-//! adds random ones.
+//! adds random ones. The seeds from [`PARITY_SEEDS`] on do the same with the schedules of `parity`.
 
 mod cluster;
 mod machine;
+mod parity;
 
 use anyhow::{Context, Result};
 use rand::rngs::SmallRng;
@@ -15,6 +16,8 @@ use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 
 use self::cluster::{Cluster, MACHINES};
+use self::parity::ParityCluster;
+use crate::setup::PARITY_SEEDS;
 
 /// A step is an action, and the machines that take it or that it is about.
 const FOUNDING: &str = "vote:013 place:01 barrier:0123";
@@ -59,15 +62,40 @@ type Step = (&'static str, Vec<usize>);
 
 /// Runs one seed. Returns how often the chunk was dropped.
 pub fn run(seed: u64) -> Result<usize> {
-    let steps = SCHEDULES.get(seed as usize).map_or_else(|| draw(seed), |schedule| parse(schedule));
-    tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build()?.block_on(async {
-        let mut cluster = Cluster::new()?;
-        for (action, machines) in parse(FOUNDING).into_iter().chain(steps) {
-            tracing::info!(action, ?machines);
-            cluster.step(action, &machines).await.with_context(|| format!("after {action} {machines:?}"))?;
-        }
-        Ok(cluster.drops)
-    })
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build()?;
+    match seed.checked_sub(PARITY_SEEDS) {
+        None => runtime.block_on(run_whole(seed)),
+        Some(seed) => runtime.block_on(run_parity(seed)),
+    }
+}
+
+async fn run_whole(seed: u64) -> Result<usize> {
+    // The leader returns to `all` only after checks that are not made here.
+    let [spread @ .., _] = SCHEDULES;
+    let pool = [&spread[..], &ORDINARY_SCHEDULES, &ORDINARY_SCHEDULES].concat();
+    let drawn = || draw(seed, &pool, "place:01 barrier:0123");
+    let steps = SCHEDULES.get(seed as usize).map_or_else(drawn, |schedule| parse(schedule));
+    let mut cluster = Cluster::new()?;
+    for (action, machines) in parse(FOUNDING).into_iter().chain(steps) {
+        tracing::info!(action, ?machines);
+        cluster.step(action, &machines).await.with_context(|| format!("after {action} {machines:?}"))?;
+    }
+    Ok(cluster.drops)
+}
+
+async fn run_parity(seed: u64) -> Result<usize> {
+    let [whole @ .., _] = SCHEDULES;
+    let [coded @ .., _] = parity::SCHEDULES;
+    let pool = [&whole[..], &coded, &parity::ORDINARY_SCHEDULES, &parity::ORDINARY_SCHEDULES].concat();
+    let drawn = || draw(seed, &pool, "place2:012 barrier:0123");
+    let mut written = parity::SCHEDULES.into_iter().chain(parity::ORDINARY_SCHEDULES);
+    let steps = written.nth(seed as usize).map_or_else(drawn, parse);
+    let mut cluster = ParityCluster::new()?;
+    for (action, machines) in parse(parity::FOUNDING).into_iter().chain(steps) {
+        tracing::info!(action, ?machines);
+        cluster.step(action, &machines).await.with_context(|| format!("after {action} {machines:?}"))?;
+    }
+    Ok(cluster.cluster.drops)
 }
 
 fn parse(schedule: &'static str) -> Vec<Step> {
@@ -78,11 +106,10 @@ fn parse(schedule: &'static str) -> Vec<Step> {
     schedule.split_whitespace().map(step).collect()
 }
 
-fn draw(seed: u64) -> Vec<Step> {
+/// Joins schedules of the `pool`, each followed by `reset`.
+fn draw(seed: u64, pool: &[&'static str], reset: &'static str) -> Vec<Step> {
     let (mut random, mut steps) = (SmallRng::seed_from_u64(seed), Vec::new());
-    // The leader returns to `all` only after checks that are not made here.
-    let [spread @ .., _] = SCHEDULES.map(parse);
-    let spread = [&spread[..], &ORDINARY_SCHEDULES.map(parse), &ORDINARY_SCHEDULES.map(parse)].concat();
+    let spread: Vec<Vec<Step>> = pool.iter().copied().map(parse).collect();
     let any = spread.concat();
     let renumbered = |(action, machines): &Step, order: &[usize]| {
         (*action, machines.iter().map(|at| order[*at]).collect())
@@ -100,7 +127,7 @@ fn draw(seed: u64) -> Vec<Step> {
             }
         }
         order.shuffle(&mut random);
-        steps.extend(parse("place:01 barrier:0123").iter().map(|step| renumbered(step, &order)));
+        steps.extend(parse(reset).iter().map(|step| renumbered(step, &order)));
     }
     steps
 }

@@ -37,6 +37,23 @@ fn drops_leave_enough_copies() {
     assert!(!String::from_utf8_lossy(&ran.stdout).contains("with 0 drops"));
 }
 
+/// The same with parity, while K and the positions change. The disks are decoded with each machine removed in turn.
+#[test]
+fn drops_leave_enough_pieces() {
+    let ran = gossamer_sim(&["drops", "0..60", "--parity"]);
+    assert!(ran.status.success(), "{}", String::from_utf8_lossy(&ran.stderr));
+    assert!(!String::from_utf8_lossy(&ran.stdout).contains("with 0 drops"));
+}
+
+/// Clusters switch among codes and whole copies during faults, and keep no surplus. GOSSAMER_PARITY_SEEDS chooses the seeds.
+#[test]
+fn seeds_with_parity_pass() {
+    let seeds = std::env::var("GOSSAMER_PARITY_SEEDS").unwrap_or_else(|_| "0..2".to_owned());
+    let ran = gossamer_sim(&["seeds", &seeds, "--parity"]);
+    println!("{}", String::from_utf8_lossy(&ran.stdout));
+    assert!(ran.status.success(), "{}", String::from_utf8_lossy(&ran.stderr));
+}
+
 /// A far replica delays no write, and continues with all that `status` has promised, also with `copies 2`.
 #[test]
 fn a_far_replica_continues() {
