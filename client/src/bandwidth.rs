@@ -17,8 +17,6 @@ use gossamer_proto::rate::Rate;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 
-use crate::Client;
-
 /// A shorter delay is left to a later transfer. Timers are too coarse to space small files one by one.
 const MIN_DELAY: Duration = Duration::from_millis(10);
 /// How soon a waiting transfer notices a refund, or another limit.
@@ -39,11 +37,9 @@ pub(crate) struct Limit {
     next_turn: tokio::sync::Mutex<()>,
 }
 
-impl Client {
-    /// Limits uploads to this many bytes per second, and downloads likewise. `None` lifts the limit. It applies to this client and its
-    /// clones together, also to operations that are running.
-    pub fn limit_rate(&self, bytes_per_second: Option<NonZeroU64>) {
-        for limit in [&self.0.bandwidth.up, &self.0.bandwidth.down] {
+impl Bandwidth {
+    pub(crate) fn set_limits(&self, bytes_per_second: Option<NonZeroU64>) {
+        for limit in [&self.up, &self.down] {
             *limit.rate.lock() = bytes_per_second.map(Rate::new);
         }
     }

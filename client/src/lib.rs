@@ -115,6 +115,7 @@ pub mod users;
 pub mod verify;
 mod watch;
 
+use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
 use std::time::Duration;
@@ -244,5 +245,11 @@ impl Client {
             }),
             None,
         ))
+    }
+
+    /// Limits uploads to this many bytes per second, and downloads likewise. `None` lifts the limit. It applies to this client and its
+    /// clones together, also to operations that are running.
+    pub fn limit_rate(&self, bytes_per_second: Option<NonZeroU64>) {
+        self.0.bandwidth.set_limits(bytes_per_second);
     }
 }

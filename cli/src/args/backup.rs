@@ -10,7 +10,7 @@ use gossamer_proto::report::backup::{NAME_RULE, is_name};
 use gossamer_proto::schedule::{TimeOfDay, TimingChange};
 use gossamer_terminal::local_copy::Keeping;
 
-use super::rate::rate;
+use super::rate::parse_rate;
 use super::schedule::{KeepOptions, OrNone, time_of_day, timing_change};
 use super::{Choice, number};
 
@@ -197,7 +197,7 @@ pub(crate) struct BackupOptions {
     #[arg(long, value_name = "HH:MM", value_parser = time_of_day)]
     time: Option<OrNone<TimeOfDay>>,
     /// Maximum write rate per second, e.g. 2MiB, or `none`
-    #[arg(long, value_name = "SIZE", value_parser = rate)]
+    #[arg(long, value_name = "SIZE", value_parser = parse_rate)]
     limit_rate: Option<OrNone<NonZeroU64>>,
     /// Percentage of the target to check for damage each day; default for a new target: 1
     #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u8).range(0..=100))]

@@ -66,7 +66,7 @@ pub(crate) struct Pair {
     #[arg(long, value_name = "PATTERN", conflicts_with_all = ["status", "end", "remove"])]
     pub(crate) drop_exclude: Vec<String>,
     /// From now on, send and fetch at most this much per second, e.g. 2MiB, or `none`
-    #[arg(long, value_name = "SIZE", value_parser = super::rate::rate, conflicts_with_all = ["status", "end", "remove"])]
+    #[arg(long, value_name = "SIZE", value_parser = super::rate::parse_rate, conflicts_with_all = ["status", "end", "remove"])]
     pub(crate) limit_rate: Option<super::schedule::OrNone<std::num::NonZeroU64>>,
     /// Used by the service: retry after every failure, and show desktop notifications
     #[arg(long, hide = true, requires = "watch")]

@@ -5,14 +5,27 @@ use std::num::NonZeroU64;
 use super::number;
 use super::schedule::OrNone;
 
+/// A lower rate is most likely a number that lacks its unit.
+const MIN_BYTES_PER_SECOND: u64 = 10_000;
+
+/// Why a text is no rate.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum NotARate {
+    #[error("{reason}")]
+    NotASize { reason: String },
+    #[error("at least 10kB; is the unit missing?")]
+    TooLow,
+}
+
 /// Reads bytes per second, or `none`.
-pub(super) fn rate(typed: &str) -> Result<OrNone<NonZeroU64>, String> {
+pub(super) fn parse_rate(typed: &str) -> Result<OrNone<NonZeroU64>, NotARate> {
     if typed == "none" {
         return Ok(OrNone(None));
     }
-    let bytes = number::size(typed.strip_suffix("/s").unwrap_or(typed))?;
-    NonZeroU64::new(bytes)
-        .filter(|_| bytes >= 10_000)
-        .map(|rate| OrNone(Some(rate)))
-        .ok_or_else(|| "at least 10kB; is the unit missing?".to_owned())
+    let size = typed.strip_suffix("/s").unwrap_or(typed);
+    let bytes = number::size(size).map_err(|reason| NotARate::NotASize { reason })?;
+    if bytes < MIN_BYTES_PER_SECOND {
+        return Err(NotARate::TooLow);
+    }
+    Ok(OrNone(NonZeroU64::new(bytes)))
 }

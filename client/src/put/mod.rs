@@ -36,7 +36,7 @@ pub(crate) use window::SendingUploads;
 use crate::progress::{Progress, Silent};
 use crate::retry::{AskError, RetryBudget};
 use crate::source::{BytesSource, Source};
-use crate::{Attributes, Client, Condition};
+use crate::{Attributes, Client, Condition, Transaction};
 
 /// Options of a put.
 #[derive(Clone, Copy, Debug, Default)]
@@ -164,6 +164,11 @@ impl Client {
     /// Stores bytes from memory, of any length.
     pub async fn put_bytes(&self, name: &str, bytes: Bytes, options: PutOptions) -> Result<Stored, PutError> {
         self.put(name, BytesSource::new(bytes), options, &Silent).await
+    }
+
+    /// Begins a transaction.
+    pub fn transaction(&self) -> Transaction<'_> {
+        Transaction::new(self)
     }
 }
 

@@ -22,7 +22,8 @@ impl Transaction<'_> {
     pub async fn commit(self, progress: &dyn Progress) -> Result<Committed, TransactionError> {
         let Transaction { client, puts: planned, rest: mut transaction, invalid_name } = self;
         invalid_name.map_or(Ok(()), Err)?;
-        let (mut puts, mut sources) = (Vec::new(), Vec::new());
+        let mut puts = Vec::new();
+        let mut sources = Vec::new();
         for PlannedPut { name, options, revision, source } in planned {
             puts.push(Put { revision, ..client.new_put(name, options, progress) });
             sources.push(source);
@@ -72,7 +73,8 @@ impl Transaction<'_> {
             Err(Stop::Upload(error)) => return Err(TransactionError::of_upload(error, &bucket)),
         };
         for stored in &mut stored {
-            (stored.version, stored.modified_ms) = (written.version, written.modified_ms);
+            stored.version = written.version;
+            stored.modified_ms = written.modified_ms;
             stored.version_id = written.version_id.map(Into::into);
         }
         Ok(Committed { version: written.version, stored })

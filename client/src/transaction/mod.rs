@@ -66,14 +66,11 @@ pub struct Committed {
     pub stored: Vec<Stored>,
 }
 
-impl Client {
-    /// Begins a transaction.
-    pub fn transaction(&self) -> Transaction<'_> {
-        Transaction { client: self, puts: Vec::new(), rest: v1::Transaction::default(), invalid_name: None }
-    }
-}
-
 impl<'a> Transaction<'a> {
+    pub(crate) fn new(client: &'a Client) -> Self {
+        Transaction { client, puts: Vec::new(), rest: v1::Transaction::default(), invalid_name: None }
+    }
+
     /// Stores `source` under `name`, like [`Client::put`]. The source stays open until the transaction ends.
     pub fn put(&mut self, name: &str, source: impl Source + 'a, options: PutOptions) -> &mut Self {
         let name = self.accept(name::complete(name));
