@@ -6,21 +6,39 @@ use crate::cluster::wait;
 use crate::content::MIB;
 use crate::hosts::{Disk, FAKETIME, Hosts};
 
-/// Four days later, a file fills the disk to 87 %. The two oldest files make up for that, and their space returns without a Collect
-/// being due. A chosen period, and what was deleted today, stay.
 #[test]
 fn the_oldest_history_gives_way_before_the_disk_is_full() {
+    fill_disks(&["data"], "400m");
+}
+
+/// They count together. Each has a reserve, and the sum has only one.
+#[test]
+fn the_oldest_history_gives_way_on_chunk_disks() {
+    fill_disks(&["a", "b"], "208m");
+}
+
+/// Four days later, a file fills the disks to 87 %. The two oldest files make up for that, and their space returns without a Collect
+/// being due. A chosen period, and what was deleted today, stay.
+fn fill_disks(folders: &[&str], size: &str) {
     if lacks(&[Need::Program("faketime")]) {
         return;
     }
     let Some(hosts) = Hosts::on_loopback(2) else { return };
     let data = hosts.path("h1").join("data");
-    let _disk = Disk::plug_sized(&hosts, "h1", "disk", data.clone(), "400m");
+    let mut disks = Vec::new();
+    let mut options = vec!["--cluster", "lab"];
+    let paths = Vec::from_iter(folders.iter().map(|folder| hosts.path("h1").join(folder)));
+    for (folder, path) in folders.iter().zip(&paths) {
+        disks.push(Disk::plug_sized(&hosts, "h1", &format!("{folder}-files"), path.clone(), size));
+        if *path != data {
+            options.extend(["--disk", path.to_str().unwrap()]);
+        }
+    }
     let used_mib = || {
-        let disk = rustix::fs::statvfs(&data).unwrap();
-        ((disk.f_blocks - disk.f_bavail) * disk.f_frsize) as usize / MIB
+        let all = paths.iter().map(|path| rustix::fs::statvfs(path).unwrap());
+        all.map(|disk| (disk.f_blocks - disk.f_bavail) * disk.f_frsize).sum::<u64>() as usize / MIB
     };
-    let clients = hosts.found("h1", "lab");
+    let clients = hosts.found_with("h1", &options);
     let run = |line: &str| clients.run("h2", &line.split(' ').collect::<Vec<_>>());
     let delete = |name: &str, seed, mib: usize| {
         clients.put("h2", name, seed, mib * MIB);
