@@ -88,7 +88,8 @@ mod tests {
     fn no_chain_of_accepted_links_leads_out() {
         let links = ["l", "m", "a/l", "a/m", "a/a/l", "a/a/m"];
         let parts = ["..", "..", ".", "", "a", "l", "m", STATE_FOLDER];
-        let (mut random, mut followed) = (StdRng::seed_from_u64(1), 0);
+        let mut random = StdRng::seed_from_u64(1);
+        let mut followed = 0;
         let dir = tempfile::tempdir().unwrap();
         let root = dir.path().canonicalize().unwrap().join("a");
         ["a/a", STATE_FOLDER].iter().for_each(|folder| fs::create_dir_all(root.join(folder)).unwrap());

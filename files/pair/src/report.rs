@@ -200,9 +200,14 @@ pub enum RepositoryWait {
     /// This name in it is not synced.
     #[error("this git repository is synced only as a whole, and waits for {0}")]
     Member(Name),
-    /// A side has only a part of it.
-    #[error("this git repository has no HEAD {}; restore that file, or delete the rest", describe_side(*.0))]
-    MissingHead(Side),
+    /// A side has only a part of it, and lacks this name.
+    #[error("this git repository has no {name} {}; restore that, or delete the rest", describe_side(*.side))]
+    Incomplete {
+        /// Where it is missing.
+        side: Side,
+        /// A file or folder that a repository has.
+        name: Name,
+    },
 }
 
 fn describe_side(side: Side) -> &'static str {

@@ -34,15 +34,22 @@ pub(crate) enum GitFile {
     },
     Object(u32),
     Pack(u32),
+    PackIndex(u32),
+    /// `objects/info/packs`, which names this pack.
+    PackList(u32),
     /// What an engine has created, by its size and hash.
     Created(u64, Hash),
 }
 
 impl GitFile {
-    /// The engine parses an index, so that is a real one, with one entry.
+    /// The engine parses an index, so that is a real one, with one entry. So is a pack list.
     pub(crate) fn to_bytes(self) -> Vec<u8> {
+        if let GitFile::PackList(pack) = self {
+            return format!("P pack-{pack}.pack\n\n").into_bytes();
+        }
         let GitFile::Index { commit, refresh } = self else { return format!("{self:?}").into_bytes() };
-        let (times, id) = (refresh.to_be_bytes().repeat(6), commit.to_be_bytes().repeat(5));
+        let times = refresh.to_be_bytes().repeat(6);
+        let id = commit.to_be_bytes().repeat(5);
         [&b"DIRC\0\0\0\x02\0\0\0\x01"[..], &times, &[0; 16], &id, b"\0\x01a\0", &[0; 20]].concat()
     }
 }

@@ -106,7 +106,8 @@ pub(crate) fn check_whole(world: &World, place: Place) -> Result<(), Violation> 
         return Err(Violation::Repository("a laptop that only reads has changed one in the store".into()));
     }
     for (path, repository) in list_repositories(world, place).iter().filter(|(_, other)| !other.is_locked()) {
-        let (tip, staged) = (repository.find_tip(), repository.find_staged());
+        let tip = repository.find_tip();
+        let staged = repository.find_staged();
         let missing = &world.history.list_needed(tip) - &repository.list_objects(&world.history);
         if tip != staged || !missing.is_empty() || repository.0.keys().any(|path| path.contains("(conflict"))
         {

@@ -27,7 +27,8 @@ pub(crate) fn share_repository(run: &mut Run) -> Result<(), Violation> {
         race_for_blob(run, &mut users, [1, 2].map(|offset| (reader + offset) % LAPTOPS.len()))?;
     }
     for _ in 0..ACTS {
-        let (laptop, fault) = (run.draw_below(LAPTOPS.len()), faults[run.draw_below(faults.len())]);
+        let laptop = run.draw_below(LAPTOPS.len());
+        let fault = faults[run.draw_below(faults.len())];
         if run.world().one_in(4) {
             run.nemesis.strike(fault, &mut run.laptops[laptop]);
         }

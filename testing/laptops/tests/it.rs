@@ -7,7 +7,8 @@ use std::thread;
 use gossamer_laptops::{Outcome, Violation, run_seed};
 use gossamer_pair::known_bug::KnownBug;
 
-const QUICK_SEEDS: Range<u64> = 0..200;
+/// `./test --long` names more.
+const QUICK_SEEDS: Range<u64> = 0..50;
 const MAX_REPORTED_SEEDS: usize = 20;
 
 #[cfg(test)]

@@ -5,7 +5,8 @@ use std::path::Path;
 /// `copy` is a name in the paired folder `root`. `None` unless it is a repository: no other conflict copy is a folder.
 pub(super) fn explain_merge(root: &Path, copy: &str) -> Option<String> {
     let path = root.join(copy.strip_suffix('/')?);
-    let (working_tree, leaf) = (path.parent()?.display(), path.file_name()?.display());
+    let working_tree = path.parent()?.display();
+    let leaf = path.file_name()?.display();
     Some(format!("To merge it, run in {working_tree}: {}", format_command(&format!("./{leaf}"))))
 }
 

@@ -240,7 +240,8 @@ impl<'a> Reporter<'a> {
     fn settle(&self, remains: Remains) {
         self.meter.clear();
         self.has_settled.set(true);
-        let (summary, told) = (self.summary.take(), self.told.replace(Some(remains.without_reasons())));
+        let summary = self.summary.take();
+        let told = self.told.replace(Some(remains.without_reasons()));
         let mut notices = std::mem::take(&mut self.status.borrow_mut().notices);
         notices.replace(&remains.unsynced, now_ms());
         let now =

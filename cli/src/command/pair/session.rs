@@ -137,7 +137,8 @@ impl<'a> Session<'a> {
         base: Base,
         progress: Arc<dyn Progress>,
     ) -> Result<Engine<DiskFolder, ClusterStore, SystemClock>, Failure> {
-        let (root, there) = (self.state.root(), &self.pairing.there);
+        let root = self.state.root();
+        let there = &self.pairing.there;
         let exclude = parse_exclusions(&self.pairing.exclude)?;
         Ok(Engine {
             folder: DiskFolder::new(root, there, exclude),

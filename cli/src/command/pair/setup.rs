@@ -21,7 +21,8 @@ pub(super) struct Setup {
 
 impl Setup {
     pub(super) fn new(state: &StateFolder, args: &Pair) -> Result<Setup, Failure> {
-        let (root, saved) = (state.root(), state.read_pairing()?);
+        let root = state.root();
+        let saved = state.read_pairing()?;
         let mut pairing = match (saved.clone(), args.there.as_deref().map(parse_name).transpose()?) {
             (None, None) => return Err(state.refuse_unpaired().into()),
             (None, Some(there)) => {

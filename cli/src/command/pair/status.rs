@@ -57,7 +57,8 @@ pub(super) fn judge(remains: &Remains, has_conflicts: bool) -> Result<(), Failur
 
 /// `--status`
 pub(super) async fn show(common: &Common, state: &StateFolder) -> Result<(), Failure> {
-    let (pairing, mut status) = (state.require_pairing()?, Status::read(state));
+    let pairing = state.require_pairing()?;
+    let mut status = Status::read(state);
     let is_running = state.try_lock()?.is_none();
     status.remains.conflicts.retain(|name| state.root().join(Path::new(name)).exists());
     let trash = TrashUsage::measure(state).await;

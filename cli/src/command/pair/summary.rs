@@ -57,11 +57,12 @@ impl Summary {
             (Verb::Conflict { .. }, _) => counts.new_conflicts += 1,
             _ if action.name.is_folder() => {}
             (Verb::Write { sent_bytes }, Side::There) => {
-                (counts.stored, counts.stored_bytes) = (counts.stored + 1, counts.stored_bytes + sent_bytes)
+                counts.stored += 1;
+                counts.stored_bytes += sent_bytes;
             }
             (Verb::Write { sent_bytes }, Side::Here) => {
-                (counts.fetched, counts.fetched_bytes) =
-                    (counts.fetched + 1, counts.fetched_bytes + sent_bytes)
+                counts.fetched += 1;
+                counts.fetched_bytes += sent_bytes;
             }
             (Verb::Move { .. }, _) => counts.moved += 1,
             (Verb::Delete, Side::Here) => counts.deleted_here += 1,

@@ -74,7 +74,9 @@ pub(super) async fn list(common: &Common, state: &StateFolder) -> Result<(), Fai
     let listed = list_trash(&open_folder(state).await?).await;
     let files = listed.map_err(|error| Failure::new(FAILED, RestoreError::Unreadable(error)))?;
     for file in &files {
-        let (name, id, trashed_ms) = (file.original().as_str(), &file.id(), file.trashed_ms());
+        let name = file.original().as_str();
+        let id = &file.id();
+        let trashed_ms = file.trashed_ms();
         if common.json {
             let path = state.root().join(file.path.as_str());
             show::json(&TrashLine {
@@ -105,7 +107,8 @@ pub(super) async fn restore(
     typed: &str,
     id: Option<&str>,
 ) -> Result<(), Failure> {
-    let (folder, wanted) = (open_folder(state).await?, parse_path(typed, state.root())?);
+    let folder = open_folder(state).await?;
+    let wanted = parse_path(typed, state.root())?;
     let all = restore_files(&folder, &wanted, id).await.map_err(|error| {
         let code = match error {
             RestoreError::NotInTrash | RestoreError::NothingMissing => NOT_FOUND,

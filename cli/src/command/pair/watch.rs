@@ -92,7 +92,9 @@ impl<'a> Watch<'a> {
 
     async fn hold_folder(&mut self, order: Option<Order>) -> Result<Break, Failure> {
         let Watch { common, state, audience, reporter, outage } = self;
-        let (common, state, audience) = (*common, *state, *audience);
+        let common = *common;
+        let state = *state;
+        let audience = *audience;
         let pairing = state.require_pairing()?;
         site::check_place(state.root()).map_err(|unfit| state.refuse_unfit(&unfit))?;
         let _lock = state.lock().await?.ok_or_else(|| state.refuse_busy())?;

@@ -90,7 +90,52 @@ fn edits_survive_and_stay_private() {
         laptop.tree().keys().for_each(|name| assert_eq!(read_mode(laptop, name) & 0o77, 0, "{name}"));
     }
 
-    // Whoever deletes the copies has resolved the conflict.
+    // Deleting the conflict copies ends the conflict, so the next save makes no further copy.
     anna.sh("rm docs/plan?*; printf merged >docs/plan").ok();
     assert_eq!(anna.sync()["conflicts"], json!([]));
+}
+
+/// With new times, only the state of the pair tells a backup from edits.
+#[test]
+fn a_backup_with_new_times_needs_the_state() {
+    let Some(hosts) = Hosts::on_loopback(3) else { return };
+    let (_admin, anna, ben) = found(&hosts);
+    ["edited", "deleted", "same"].into_iter().for_each(|name| anna.write(name, name));
+    anna.sync();
+    anna.sh("cp -r docs backup; printf new >docs/edited; rm docs/deleted").ok();
+    anna.sync();
+    let current = anna.tree();
+
+    anna.sh("rm -r docs; cp -r backup docs").ok();
+    anna.sync();
+    ben.sync();
+    assert_eq!([anna.tree(), ben.tree()], [current.clone(), current]);
+
+    anna.sh("cp -r backup/* docs").ok();
+    anna.sync();
+    ben.sync();
+    assert_eq!(
+        (list_texts(&ben.tree()).join(" "), ben.trash()),
+        ("deleted edited same".into(), vec!["new".into()])
+    );
+}
+
+/// A link counts as a file, so it makes way for the folder, and keeps its target. If the folder was moved, the edit then follows it.
+#[test]
+fn a_link_in_the_place_of_an_edited_folder() {
+    let Some(hosts) = Hosts::on_loopback(3) else { return };
+    let (_admin, anna, ben) = found(&hosts);
+    ["dropped/a", "moved/b", "target/c"].into_iter().for_each(|name| anna.write(name, name));
+    anna.sync();
+    ben.sync();
+    anna.sh("cd docs; rm -r dropped; ln -s target dropped; mv moved new; ln -s new moved").ok();
+    ["dropped/a", "moved/b"].into_iter().for_each(|name| ben.write(name, format!("{name} by ben")));
+    anna.sync();
+    ben.pair("").fails(4, "dropped (conflict");
+    anna.sync();
+    for laptop in [&anna, &ben] {
+        assert_eq!(laptop.sh("cd docs; readlink dropped?* moved?*").ok().text(), "target\nnew\n");
+        assert_eq!(list_texts(&laptop.tree()), ["dropped/a by ben", "moved/b by ben", "target/c"]);
+        assert_eq!(["dropped/a", "new/b"].map(|name| laptop.tree().contains_key(name)), [true; 2]);
+    }
 }

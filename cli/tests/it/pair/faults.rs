@@ -5,7 +5,7 @@ use std::fs;
 use gossamer_testbed::{Need, lacks};
 use serde_json::json;
 
-use super::laptop::{Laptop, found, list_texts};
+use super::laptop::{Laptop, found, list_texts, restore_cluster};
 use crate::cluster::wait;
 use crate::content;
 use crate::hosts::{Disk, Hosts};
@@ -140,26 +140,14 @@ fn lost_state() {
 fn restored_cluster() {
     let Some(hosts) = Hosts::on_loopback(3) else { return };
     let (admin, mut anna, ben) = found(&hosts);
-    let [usb, key, data] =
-        ["usb", "key", "data"].map(|name| hosts.path("h1").join(name).display().to_string());
     anna.write("edited", "backed up");
     anna.sync();
-    admin.run("h1", &["backup", "add", "usb", &usb, "--key-file", &key, "--every", "never"]).ok();
-    admin.run("h1", &["backup", "run", "usb"]).ok();
-    anna.write("edited", "later edit");
-    anna.write("added", "later file");
-    anna.sync();
-    ben.sync();
-    hosts.end("h1");
-    hosts.wipe("h1");
-    hosts
-        .run(
-            "h1",
-            &["gossamer", "backup", "restore", &usb, "--key-file", &key, "--dir", &data, "--reserve", "16"],
-        )
-        .ok();
-    hosts.up("h1", &[]);
-    admin.wait_voters("h1", 1);
+    restore_cluster(&hosts, &admin, || {
+        anna.write("edited", "later edit");
+        anna.write("added", "later file");
+        anna.sync();
+        ben.sync();
+    });
     // Only the epoch tells of the restore once the log is as long as before.
     anna.sh("for n in $(seq 12); do echo $n | gossamer -q put - other/$n; done").ok();
     anna.pair("").fails(4, "restored");

@@ -34,6 +34,22 @@ pub(super) fn found(hosts: &Hosts) -> (Clients<'_>, Laptop<'_>, Laptop<'_>) {
     (admin, anna, ben)
 }
 
+/// Makes a backup, lets `later_work` happen, and replaces the cluster by one that is restored from the backup.
+pub(super) fn restore_cluster(hosts: &Hosts, admin: &Clients<'_>, later_work: impl FnOnce()) {
+    let [usb, key, data] =
+        ["usb", "key", "data"].map(|name| hosts.path("h1").join(name).display().to_string());
+    admin.run("h1", &["backup", "add", "usb", &usb, "--key-file", &key, "--every", "never"]).ok();
+    admin.run("h1", &["backup", "run", "usb"]).ok();
+    later_work();
+    hosts.end("h1");
+    hosts.wipe("h1");
+    let restore =
+        ["gossamer", "backup", "restore", &usb, "--key-file", &key, "--dir", &data, "--reserve", "16"];
+    hosts.run("h1", &restore).ok();
+    hosts.up("h1", &[]);
+    admin.wait_voters("h1", 1);
+}
+
 impl<'a> Laptop<'a> {
     pub(super) fn new(hosts: &'a Hosts, host: &'static str, token: String) -> Self {
         Laptop { hosts, host, token }
@@ -154,7 +170,8 @@ pub(super) fn list_texts(tree: &Tree) -> Vec<String> {
 
 /// What vanishes meanwhile is left out.
 fn read_tree(top: &Path) -> Tree {
-    let (mut tree, mut folders) = (Tree::new(), vec![String::new()]);
+    let mut tree = Tree::new();
+    let mut folders = vec![String::new()];
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(top.join(&folder)).into_iter().flatten().flatten() {
             let name = format!("{folder}{}", entry.file_name().to_string_lossy());

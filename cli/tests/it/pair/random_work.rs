@@ -84,7 +84,8 @@ impl Scenario<'_> {
     /// The pause is often that after which a repository travels.
     fn inject_fault(&mut self) {
         sleep(Duration::from_millis(self.random.random_range(0..3500)));
-        let (laptop, fault) = (self.random.random_range(0..2), self.random.random_range(0..10));
+        let laptop = self.random.random_range(0..2);
+        let fault = self.random.random_range(0..10);
         println!("fault {fault}, laptop {laptop}");
         match fault {
             0..4 => {

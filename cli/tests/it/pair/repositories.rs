@@ -13,23 +13,23 @@ use crate::hosts::{Hosts, Release};
 pub(super) const PRELUDE: &str = "export GIT_AUTHOR_NAME=a GIT_AUTHOR_EMAIL=a@example.org GIT_COMMITTER_NAME=a \
     GIT_COMMITTER_EMAIL=a@example.org; commit() { echo $1 >$1 && git add $1 && git commit -qm $1; }";
 
-fn start_hosts() -> Option<Hosts> {
+pub(super) fn start_hosts() -> Option<Hosts> {
     if lacks(&[Need::Program("git")]) { None } else { Hosts::on_loopback(3) }
 }
 
 /// Runs a script in a folder within the paired one, and returns what it prints.
 #[track_caller]
-fn work(laptop: &Laptop<'_>, folder: &str, script: &str) -> String {
+pub(super) fn work(laptop: &Laptop<'_>, folder: &str, script: &str) -> String {
     laptop.sh(&format!("{PRELUDE}; mkdir -p docs/{folder}; cd docs/{folder}; {script}")).ok().text()
 }
 
 /// Checks the repository, and returns the subjects of its branch.
 #[track_caller]
-fn read_log(laptop: &Laptop<'_>, folder: &str) -> String {
+pub(super) fn read_log(laptop: &Laptop<'_>, folder: &str) -> String {
     work(laptop, folder, "git fsck --no-dangling >&2; git log --format=%s | sort | xargs").trim().to_owned()
 }
 
-fn count_changes(summary: &Value) -> u64 {
+pub(super) fn count_changes(summary: &Value) -> u64 {
     ["stored", "fetched", "deleted_here", "deleted_there"]
         .iter()
         .map(|key| summary[key].as_u64().unwrap())

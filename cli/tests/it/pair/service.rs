@@ -40,7 +40,8 @@ fn keys_of_services() {
     let (admin, mut anna, ben) = found(&hosts);
     anna.token = admin.add_key("h1", &["anna", "--own", "family/"]).token;
     anna.write("a", "first");
-    let (annas_key, bens_key) = (start_service(&anna), start_service(&ben));
+    let annas_key = start_service(&anna);
+    let bens_key = start_service(&ben);
     ben.await_content("a", Some("first"));
     ben.sh("mv docs/a docs/b").ok();
     anna.await_content("b", Some("first"));

@@ -4,6 +4,7 @@ use std::fs;
 use std::time::{Duration, Instant};
 
 use super::laptop::found;
+use super::repositories::{count_changes, read_log, start_hosts, work};
 use crate::content::{self, MIB};
 use crate::hosts::Hosts;
 
@@ -39,4 +40,41 @@ fn the_limit_is_saved_and_an_appended_line_costs_little() {
     let moved = count_traffic() - before;
     assert!(fs::read(ben.path("mail")).unwrap() == mail);
     assert!(moved < MIB, "{moved}");
+}
+
+/// With a split index, a commit moves far less than the index has. Reading is still no change, even if git then writes a shared index.
+#[test]
+fn a_commit_with_a_split_index_costs_little() {
+    let Some(hosts) = start_hosts() else { return };
+    let (_admin, anna, ben) = found(&hosts);
+    // A sparse checkout has these entries without their files.
+    let stage_many = r#"id=$(git rev-parse HEAD:one); seq 40000 | sed "s/^/100644 $id\t/" | git update-index --index-info
+        seq 40000 | git update-index --skip-worktree --stdin; git commit -qm many"#;
+    let init = "git init -q -b main --template=; commit one";
+    work(
+        &anna,
+        "code",
+        &format!("{init}; {stage_many}; git config core.splitIndex true; git update-index --split-index"),
+    );
+    anna.sync();
+    ben.sync();
+    work(&ben, "code", "git status -s; git update-index --split-index");
+    assert_eq!(count_changes(&ben.sync()), 0);
+
+    // The new tree of 40,000 entries takes about 100 KiB.
+    work(&anna, "code", "commit 0");
+    let before = count_traffic();
+    anna.sync();
+    ben.sync();
+    let moved = count_traffic() - before;
+    assert!(moved < MIB, "{moved}");
+    assert_eq!(
+        (read_log(&ben, "code"), work(&ben, "code", "git status -s")),
+        ("0 many one".into(), String::new())
+    );
+
+    work(&ben, "code", "git rm -q --cached one; git update-index --split-index");
+    ben.sync();
+    anna.sync();
+    assert_eq!(work(&anna, "code", "git diff --cached --name-status"), "D\tone\n");
 }

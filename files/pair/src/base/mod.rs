@@ -252,7 +252,8 @@ mod tests {
         drop(base);
         let saved = std::fs::read(&path).unwrap();
 
-        let (base, mut read) = (Base::open(&path).unwrap(), Vec::new());
+        let base = Base::open(&path).unwrap();
+        let mut read = Vec::new();
         base.read_rows(|name, agreed| read.push((name, agreed))).unwrap();
         assert_eq!((base.read_header().unwrap(), read), (Some(header), rows.to_vec()));
         let mut marks = Vec::new();

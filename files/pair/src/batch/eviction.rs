@@ -92,7 +92,8 @@ impl<S: Sides> Eviction<'_, S> {
         };
         let listing = last.insert(listing);
         if !fits(listing) {
-            let (needed, free) = (size::bytes(download_bytes), size::bytes(free));
+            let needed = size::bytes(download_bytes);
+            let free = size::bytes(free);
             return Err(Trouble::Failed(format!(
                 "this disk has no space for it: {needed} are needed, and {free} are free"
             )));
@@ -129,7 +130,8 @@ impl<S: Sides> Eviction<'_, S> {
 
     /// Removes the oldest files until they make up `wanted_bytes`, and returns the space that they took.
     async fn evict_files(&self, listing: &mut Listing, wanted_bytes: u64) -> u64 {
-        let (folder, mut freed_bytes) = (self.0.guard.folder(), 0_u64);
+        let folder = self.0.guard.folder();
+        let mut freed_bytes = 0_u64;
         loop {
             let files = self.take_oldest(listing, wanted_bytes.saturating_sub(freed_bytes));
             if files.is_empty() {
@@ -148,7 +150,8 @@ impl<S: Sides> Eviction<'_, S> {
 
     /// A file that then stays is left to the next listing.
     fn take_oldest(&self, listing: &mut Listing, wanted_bytes: u64) -> Vec<TrashedFile> {
-        let (mut files, mut bytes) = (Vec::new(), 0_u64);
+        let mut files = Vec::new();
+        let mut bytes = 0_u64;
         while bytes < wanted_bytes
             && let Some(file) = listing.files.pop_front_if(|file| self.find_delay(file).is_zero())
         {

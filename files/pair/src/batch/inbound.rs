@@ -36,7 +36,8 @@ enum Need {
 
 impl<S: Sides> Inbound<'_, S> {
     pub(super) async fn run_tasks(&self, tasks: Vec<&Task>, width: usize) {
-        let (ready, wanted) = (&RefCell::new(Vec::new()), &RefCell::new(Vec::new()));
+        let ready = &RefCell::new(Vec::new());
+        let wanted = &RefCell::new(Vec::new());
         let prepare = |task| async move {
             let task: &Task = task;
             if !self.log.is_halted() {
@@ -177,7 +178,8 @@ impl<S: Sides> Inbound<'_, S> {
 }
 
 fn group_downloads(wanted: Vec<(&Task, Record)>) -> Vec<Vec<(&Task, Record)>> {
-    let (mut groups, mut bytes): (Vec<Vec<_>>, u64) = (Vec::new(), 0);
+    let mut groups: Vec<Vec<_>> = Vec::new();
+    let mut bytes = 0_u64;
     for (task, record) in wanted {
         bytes = bytes.saturating_add(record.size);
         match groups.last_mut() {

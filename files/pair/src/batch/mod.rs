@@ -56,7 +56,8 @@ pub(crate) async fn run_batch<S: Sides>(
     let predicted = admit_tasks(&guard, &log, &predicted).await;
     let tasks = admit_tasks(&guard, &log, &tasks).await;
     let (inbound, outbound) = tasks.into_iter().partition(|task| task.step.side() == Some(Side::Here));
-    let (to_store, to_disk) = (Outbound { guard: &guard, log: &log }, Inbound { guard: &guard, log: &log });
+    let to_store = Outbound { guard: &guard, log: &log };
+    let to_disk = Inbound { guard: &guard, log: &log };
     join(Box::pin(to_store.run_tasks(outbound, width)), Box::pin(to_disk.run_tasks(inbound, width))).await;
     Box::pin(Eviction(Trash { guard: &guard, log: &log }).trim_if_grown()).await;
     let mut outcome = conclude(&guard, log).await;

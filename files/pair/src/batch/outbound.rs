@@ -191,7 +191,8 @@ impl<S: Sides> Outbound<'_, S> {
         to: &Name,
         condition: Condition,
     ) -> Result<Option<u64>, Failure> {
-        let (from, version) = (&source.name, source.synced.version);
+        let from = &source.name;
+        let version = source.synced.version;
         if self.log.check(from, self.confirm_gone(from).await).is_none() {
             return Err(CHANGED);
         }
@@ -240,7 +241,8 @@ impl<S: Sides> Outbound<'_, S> {
 
     /// Copies a file in the store to a conflict copy, and returns the name and version of that.
     async fn copy_aside(&self, name: &Name, record: Record) -> Result<(Name, u64), Failure> {
-        let (store, names) = (self.guard.store(), self.guard.copy_names());
+        let store = self.guard.store();
+        let names = self.guard.copy_names();
         for copy in names.list(name, record.hash) {
             let copied = match store.copy(name, record.version, &copy, Condition::IfAbsent).await {
                 Ok(version) => version,

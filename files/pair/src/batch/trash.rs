@@ -117,7 +117,8 @@ impl<S: Sides> Trash<'_, S> {
 
     /// Reads a file in the trash unless it still has the stamp `checked`, and gives it back if it was edited. Says whether it is intact.
     pub(super) async fn check_file(&self, trashed: &Name, checked: Option<Stamp>) -> bool {
-        let (folder, now) = (self.guard.folder(), self.guard.now());
+        let folder = self.guard.folder();
+        let now = self.guard.now();
         let Some(label) = Label::read(trashed) else { return false };
         let Ok(Found::File(file)) = folder.look(trashed).await else { return false };
         if Some(file.stamp) == checked || known_bug::is_back(KnownBug::TrashUnchecked) {
@@ -169,9 +170,11 @@ impl<S: Sides> Trash<'_, S> {
 
     /// Takes the files that it finds out of `checked`. What cannot be read or removed stays for the next review.
     async fn review_whole(&self, checked: &mut BTreeMap<Name, Stamp>) {
-        let (folder, now_s) = (self.guard.folder(), self.guard.now().seconds);
+        let folder = self.guard.folder();
+        let now_s = self.guard.now().seconds;
         let is_old = |day_began_s: i64| day_began_s.saturating_add(KEPT_SECONDS) <= now_s;
-        let (mut unlisted, mut old_folders) = (vec![trash_folder()], Vec::new());
+        let mut unlisted = vec![trash_folder()];
+        let mut old_folders = Vec::new();
         while let Some(listed) = unlisted.pop() {
             let mut entries = folder.list(&listed).await.unwrap_or_default();
             entries.sort_by(|one, other| one.0.cmp(&other.0));

@@ -27,7 +27,8 @@ pub(super) async fn list_store<S: Sides>(
     let mut guard = guard.clone();
     guard.store.index = guard.check_store().await?;
     tree.borrow_mut().begin_listing(guard.store.index);
-    let (mut feed, mut refused) = (guard.store().list().await?, Vec::new());
+    let mut feed = guard.store().list().await?;
+    let mut refused = Vec::new();
     while let Some(page) = feed.listed().await? {
         for (text, record) in page {
             guard.store.index = guard.store.index.max(record.version);

@@ -90,7 +90,9 @@ impl<F: Folder, S: Store<File = F::File>, C: Clock> Engine<F, S, C> {
         orders: &mut mpsc::Receiver<Order>,
         on_event: &dyn Fn(Event<'_>),
     ) -> Result<Report, Stop> {
-        let (mut restores, mut join, mut unfinished) = (0, None, None);
+        let mut restores = 0;
+        let mut join = None;
+        let mut unfinished = None;
         while restores < MAX_SESSIONS {
             let run = async {
                 let mut session = Session::begin(self, purpose, join, on_event).await?;

@@ -93,7 +93,8 @@ impl<'a, S: Sides> Session<'a, S> {
         let mode = if purpose == Purpose::Sync(Mode::Watch) { Mode::Watch } else { Mode::Once };
         let mut planner = ledger.load_planner(&engine.folder, mode)?;
         planner.repositories.load(Notes::read_all(&engine.base)?);
-        let (is_restored, jobs) = (join.is_some() || !is_continued, Jobs::default());
+        let is_restored = join.is_some() || !is_continued;
+        let jobs = Jobs::default();
         Ok(Session {
             guard,
             purpose,
@@ -176,7 +177,8 @@ impl<'a, S: Sides> Session<'a, S> {
 
     /// Takes in the finished jobs, and saves what they have done even if one of them was halted.
     fn take_outcomes(&mut self) -> Result<(), Halt> {
-        let (finished, mut first_halt) = (self.jobs.take_finished(), None);
+        let finished = self.jobs.take_finished();
+        let mut first_halt = None;
         if finished.is_empty() {
             return Ok(());
         }
@@ -240,7 +242,9 @@ impl<'a, S: Sides> Session<'a, S> {
         self.ledger.mark_rows_copied(&mut self.planner);
         self.planner.refresh(refused);
         self.ignore_files = None;
-        (self.feed, self.refresh_at, self.has_news) = (Some(feed), self.now() + REFRESH_PERIOD, true);
+        self.feed = Some(feed);
+        self.refresh_at = self.now() + REFRESH_PERIOD;
+        self.has_news = true;
         self.guard.store.index = index;
         if self.purpose != Purpose::Preview && !self.jobs.is_reviewing() {
             self.start_review(Review::Whole(self.ledger.base.read_trash().map_err(Stop::Base)?));
@@ -305,7 +309,8 @@ impl<'a, S: Sides> Session<'a, S> {
         if let Some((_, files)) = self.trashed.take_if(|(due, _)| *due <= now) {
             self.start_review(Review::Recent(files));
         }
-        let (left, load) = (self.planner.count_left(), self.jobs.load());
+        let left = self.planner.count_left();
+        let load = self.jobs.load();
         if load != Load::Idle {
             let (names_left, bytes_left) = self.jobs.count_with(left);
             (self.on_event)(Event::Progress { names_left, bytes_left });
@@ -334,7 +339,8 @@ impl<'a, S: Sides> Session<'a, S> {
 
     fn start_batch(&mut self, lane: Lane, mut tasks: Vec<Task>) {
         self.has_news = true;
-        let (ticket, guard) = (Ticket::of(lane, &tasks), self.guard.clone());
+        let ticket = Ticket::of(lane, &tasks);
+        let guard = self.guard.clone();
         let claimed = tasks.iter().flat_map(Task::names).cloned().collect();
         let is_predicted = |task: &mut Task| {
             self.purpose == Purpose::Preview && !matches!(task.step, Step::Hash(_) | Step::Stat { .. })
@@ -352,8 +358,8 @@ impl<'a, S: Sides> Session<'a, S> {
         let deadline = deadlines.flatten().fold(self.refresh_at, Duration::min);
         let Some(feed) = &mut self.feed else { return Ok(()) };
         let (changes, touched, order) = {
-            let (mut changes, mut touched) =
-                (Box::pin(feed.changes()), Box::pin(self.guard.folder().touched()));
+            let mut changes = Box::pin(feed.changes());
+            let mut touched = Box::pin(self.guard.folder().touched());
             let mut sleep = pin!(self.guard.clock().sleep(deadline.saturating_sub(now)));
             let poll = poll_fn(|context| {
                 let is_due = self.jobs.poll_finished(context) | sleep.as_mut().poll(context).is_ready();

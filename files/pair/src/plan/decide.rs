@@ -143,7 +143,8 @@ fn find_own_bit(local: Local, base: Option<Synced>, record: Record) -> Option<bo
 
 /// The step for an edited file whose executable bit was changed in the store and not here.
 fn adopt_bit(row: &Row, local: Local, record: Record) -> Option<Step> {
-    let (base, executable) = (row.synced()?, record.attributes.executable);
+    let base = row.synced()?;
+    let executable = record.attributes.executable;
     let is_changed = [base.file, local.file].iter().all(|file| file.executable == Some(!executable));
     let base = Synced { version: record.version, ..base };
     (is_changed && !row.is_same_there()).then_some(Step::AdoptBit { file: local.file, executable, base })

@@ -135,7 +135,8 @@ impl Deletions {
         let is_folder_back =
             self.held_folder.as_ref().is_some_and(|folder| self.list_files(folder).next().is_none());
         if is_folder_back || self.waiting_files == 0 {
-            (self.is_held, self.held_folder) = (false, None);
+            self.is_held = false;
+            self.held_folder = None;
             self.outside.clear();
         }
         if self.is_held || self.waiting.is_empty() {
@@ -175,7 +176,8 @@ impl Deletions {
 
     /// Holds all that wait, if files are among them.
     pub(super) fn hold_all(&mut self) {
-        (self.is_held, self.held_folder) = (self.waiting_files > 0, None);
+        self.is_held = self.waiting_files > 0;
+        self.held_folder = None;
         self.outside.clear();
     }
 

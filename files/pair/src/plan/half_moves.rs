@@ -172,7 +172,8 @@ pub(super) fn find_new_name<'a>(tree: &'a Tree, name: &Name, side: Side) -> Opti
 
 /// An inode is used again, so it proves a move only with the same size and time, or with the same last part of the name.
 fn find_on_disk<'a>(tree: &'a Tree, name: &Name, stamp: Stamp) -> Option<(Key, &'a str)> {
-    let (inode, unedited) = (Key::of_inode(stamp), Key::of_stamp(stamp));
+    let inode = Key::of_inode(stamp);
+    let unedited = Key::of_stamp(stamp);
     let is_moved = |new: &&Name| {
         let is_unedited = matches!(tree.row(new.as_str()).here, Here::File(local) if Key::of_stamp(local.file.stamp) == unedited);
         (is_unedited || new.leaf() == name.leaf()) && !is_obstructed(tree, new, Side::There)

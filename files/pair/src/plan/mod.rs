@@ -8,6 +8,7 @@
 mod contents;
 mod decide;
 mod deletions;
+mod dispatcher;
 mod half_moves;
 mod ignore_file;
 mod last_copy_guard;

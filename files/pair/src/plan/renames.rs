@@ -133,7 +133,8 @@ impl Search<'_> {
     }
 
     fn find_there(&self, local: Local) -> Option<Source> {
-        let (stamp, hash) = (local.file.stamp, local.content?.hash);
+        let stamp = local.file.stamp;
+        let hash = local.content?.hash;
         let fingerprint = Fingerprint::new(stamp.size, stamp.modified, hash);
         let fits = |row: &Row| {
             row.is_same_there()
@@ -204,7 +205,8 @@ impl Search<'_> {
             if let Here::File(Local { file, content: Some(content) }) = row.here
                 && content.hash == hash
             {
-                (synced.file, synced.content) = (file, content);
+                synced.file = file;
+                synced.content = content;
             }
             Some(Source { name: name.clone(), synced, is_leaving: false })
         })

@@ -74,7 +74,8 @@ impl Tree {
 
     /// What a folder holds directly, including the folders that have no row of their own. It costs nothing for what these hold.
     pub(super) fn list_children(&self, folder: &Name) -> impl Iterator<Item = Name> {
-        let (folder, mut start) = (folder.clone(), Bound::Excluded(folder.to_string()));
+        let folder = folder.clone();
+        let mut start = Bound::Excluded(folder.to_string());
         std::iter::from_fn(move || {
             let (next, _) =
                 self.slots.range::<str, _>((start.as_ref().map(String::as_str), Bound::Unbounded)).next()?;
@@ -210,7 +211,8 @@ impl Tree {
     pub(crate) fn see_listed(&mut self, name: &Name, record: Record) {
         let listing = self.listing;
         self.update(name, |row, slot| {
-            (slot.listing, slot.as_of) = (listing, record.version);
+            slot.listing = listing;
+            slot.as_of = record.version;
             row.there = present(name, record);
         });
     }
@@ -245,7 +247,8 @@ impl Tree {
         self.update(name, |row, slot| match there {
             _ if row.there != There::Unconfirmed => {}
             There::Present(record) => {
-                (row.there, slot.as_of) = (present(name, record), slot.as_of.max(record.version))
+                row.there = present(name, record);
+                slot.as_of = slot.as_of.max(record.version);
             }
             other => row.there = other,
         });
@@ -255,7 +258,8 @@ impl Tree {
     pub(super) fn see_written(&mut self, name: &Name, record: Record) {
         self.update(name, |row, slot| {
             if record.version > slot.as_of {
-                (row.there, slot.as_of) = (present(name, record), record.version);
+                row.there = present(name, record);
+                slot.as_of = record.version;
             }
         });
     }
@@ -264,7 +268,8 @@ impl Tree {
     pub(super) fn see_deleted(&mut self, name: &Name, version: u64) {
         self.update(name, |row, slot| {
             if slot.as_of <= version || row.record().is_some_and(|record| record.version == version) {
-                (row.there, slot.as_of) = (There::Absent, slot.as_of.max(version.saturating_add(1)));
+                row.there = There::Absent;
+                slot.as_of = slot.as_of.max(version.saturating_add(1));
             }
         });
     }

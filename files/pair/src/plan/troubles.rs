@@ -28,6 +28,11 @@ impl RetryTable {
         self.listed.contains_key(name)
     }
 
+    /// Whether a step has failed, and is going to be tried again.
+    pub(super) fn is_retried(&self, name: &Name) -> bool {
+        self.listed.get(name).is_some_and(|(_, due)| due.is_some())
+    }
+
     /// Counts an attempt that has found a side changed, and says whether another one may follow at once.
     pub(super) fn may_repeat(&mut self, name: &Name) -> bool {
         let failures = self.failures.entry(name.clone()).or_default();

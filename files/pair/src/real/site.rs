@@ -81,7 +81,8 @@ pub fn check_content(root: &Path) -> Result<(), PairingError> {
     let device = |folder: &Path| {
         Stat::of_path(folder).ok().filter(|stat| stat.kind == Kind::Folder).map(|stat| stat.stamp.id.device)
     };
-    let (own_device, mut folders) = (device(root), vec![root.to_owned()]);
+    let own_device = device(root);
+    let mut folders = vec![root.to_owned()];
     while let Some(folder) = folders.pop() {
         let entries = fs::read_dir(&folder).into_iter().flatten().flatten();
         for entry in entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir())) {

@@ -110,7 +110,8 @@ impl StateFolder {
 
     /// The error for a folder that is not paired.
     pub fn refuse_unpaired(&self) -> Error {
-        let (root, command) = (self.root.display(), self.command());
+        let root = self.root.display();
+        let command = self.command();
         let mut above = self
             .root
             .ancestors()

@@ -152,7 +152,8 @@ mod tests {
 
     /// Restarts at each step, and returns the seconds and names of the notifications.
     fn notify(seconds: u64, unsynced_at: impl Fn(u64) -> Vec<Unsynced>) -> Vec<(u64, String)> {
-        let (mut notices, mut told) = (Notices::default(), Vec::new());
+        let mut notices = Notices::default();
+        let mut told = Vec::new();
         for second in (0..seconds).step_by(10) {
             let now_ms = (START_S + second) * SECOND_MS;
             notices = serde_json::from_value(serde_json::to_value(&notices).unwrap()).unwrap();

@@ -108,7 +108,8 @@ pub async fn lock_or_relay(
     if let Some(lock) = state.lock().await? {
         return Ok(Relayed::Locked(lock));
     }
-    let (sent, deadline) = (Sent::send(state, request)?, Instant::now() + timeout);
+    let sent = Sent::send(state, request)?;
+    let deadline = Instant::now() + timeout;
     loop {
         sleep(POLL_INTERVAL).await;
         if let Some(lock) = state.try_lock()? {

@@ -26,7 +26,9 @@ pub(crate) struct Label {
 impl Label {
     pub(crate) fn read(trashed: &Name) -> Option<Label> {
         let mut parts = trashed.as_str().splitn(5, '/').skip(2);
-        let (day, hash, original) = (parts.next()?, parts.next()?, parts.next()?);
+        let day = parts.next()?;
+        let hash = parts.next()?;
+        let original = parts.next()?;
         let hash = Hash::from_hex(hash.split('.').next()?)?;
         Some(Label { day_began_s: read_day(day)?, hash, original: Name::parse(original).ok()? })
     }
@@ -86,7 +88,8 @@ pub(crate) fn estimate_space(size: u64) -> u64 {
 
 /// Lists the trash, the oldest file first.
 pub async fn list_trash(folder: &impl Folder) -> Result<Vec<TrashedFile>, FolderError> {
-    let (mut files, mut unlisted) = (Vec::new(), vec![trash_folder()]);
+    let mut files = Vec::new();
+    let mut unlisted = vec![trash_folder()];
     while let Some(listed) = unlisted.pop() {
         let entries = match folder.list(&listed).await {
             Err(FolderError::Missing) => continue,

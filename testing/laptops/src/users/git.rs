@@ -11,6 +11,7 @@ use crate::history::{BLOBS, Commit, Place, Repository, list_repositories, name_p
 use crate::world::World;
 
 const REPOSITORY: &str = "code/.git";
+const PACK_LIST: &str = "objects/info/packs";
 
 /// A path in the repository, and its new content.
 type Write = (String, Option<GitFile>);
@@ -44,10 +45,15 @@ fn write_object(object: u32) -> Write {
     write(&format!("objects/{:02x}/{object:038x}", object % 2), GitFile::Object(object))
 }
 
-fn write_pack(world: &mut World, tip: u32) -> Write {
+/// A pack, its index, and the pack list.
+fn write_pack(world: &mut World, tip: u32) -> [Write; 3] {
     let pack = world.history.packs.len() as u32;
     world.history.packs.push(world.history.list_needed(Some(tip)));
-    write(&format!("objects/pack/pack-{pack}.pack"), GitFile::Pack(pack))
+    [
+        write(&format!("objects/pack/pack-{pack}.pack"), GitFile::Pack(pack)),
+        write(&format!("objects/pack/pack-{pack}.idx"), GitFile::PackIndex(pack)),
+        write(PACK_LIST, GitFile::PackList(pack)),
+    ]
 }
 
 fn write_tip(commit: u32) -> [Write; 2] {
@@ -128,8 +134,9 @@ impl GitUser {
             (Command::CollectGarbage, _) => self.collect_garbage(world, &repository, tip),
             (Command::Prune, _) => self.prune(world, &repository, tip),
             (Command::Repack, _) => {
-                let (path, pack) = write_pack(world, tip);
-                self.set(world, &format!("{REPOSITORY}/{path}"), pack.map(Content::Git));
+                for (path, file) in write_pack(world, tip) {
+                    self.set(world, &format!("{REPOSITORY}/{path}"), file.map(Content::Git));
+                }
                 self.prune(world, &repository, tip);
             }
             (Command::Delete, _) => self.delete(world, tip),
@@ -148,7 +155,8 @@ impl GitUser {
 
     /// Like git, it writes no object that the repository has.
     fn commit(&self, world: &mut World, repository: &Repository) -> Vec<Write> {
-        let (commit, blob) = (BLOBS + world.ledger.draw_number(), world.random.random_range(1..=BLOBS));
+        let commit = BLOBS + world.ledger.draw_number();
+        let blob = world.random.random_range(1..=BLOBS);
         // The first commit keeps no blob alive.
         let blob = if repository.0.is_empty() { commit } else { blob };
         world.history.commits.insert(commit, Commit { parent: repository.find_tip(), blob });
@@ -159,10 +167,12 @@ impl GitUser {
     }
 
     fn collect_garbage(&mut self, world: &mut World, repository: &Repository, tip: u32) {
-        let packed = [write_pack(world, tip), write("packed-refs", GitFile::Reference(tip))];
-        let old =
-            repository.0.keys().filter(|path| path.starts_with("objects/") || *path == "refs/heads/main");
-        self.run_locked("gc.pid", packed.into_iter().chain(old.map(|path| (path.clone(), None))));
+        let [pack, pack_index, pack_list] = write_pack(world, tip);
+        let packed = [pack, pack_index, write("packed-refs", GitFile::Reference(tip))];
+        let is_old =
+            |path: &&String| path.starts_with("objects/") && *path != PACK_LIST || *path == "refs/heads/main";
+        let deletions = repository.0.keys().filter(is_old).map(|path| (path.clone(), None));
+        self.run_locked("gc.pid", packed.into_iter().chain(deletions).chain([pack_list]));
     }
 
     /// `git prune` takes no lock, and changes nothing but objects.

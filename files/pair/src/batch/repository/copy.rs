@@ -57,13 +57,13 @@ impl<S: Sides> Copier<'_, S> {
             Fact::Touched(copy.clone()),
             Fact::did(Side::Here, &view.repository, Verb::Conflict { copy }),
         ]);
-        Ok(Ending::Copied(
-            view.files.iter().map(|member| (member.name.clone(), member.hash_here())).collect(),
-        ))
+        let counted = view.files.iter().filter(|member| member.role == Role::State);
+        Ok(Ending::Copied(counted.map(|member| (member.name.clone(), member.hash_here())).collect()))
     }
 
     async fn build(&self, draft: &Name) -> Result<(), FolderError> {
-        let (folder, repository) = (self.guard.folder(), &self.plan.view.repository);
+        let folder = self.guard.folder();
+        let repository = &self.plan.view.repository;
         folder.duplicate(repository, draft, Duplicate::Copy).await?;
         let mut made = vec![draft.clone()];
         for (name, found) in (Scanner { guard: self.guard }).list_all(repository).await? {

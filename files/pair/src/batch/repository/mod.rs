@@ -1,6 +1,6 @@
 //! Carries out the jobs of git repositories (ADR 140). Each one checks the disk by a scan, and the store by a transaction.
 //!
-//! - `scan`: lists a repository on the disk; `download`: fetches files of the state, and reads digests
+//! - `scan`: lists a repository on the disk; `download`: fetches files of the state, and reads digests and pack lists
 //! - `send`: changes the store; `receive`: changes the disk, under the `locks` of git; `copy`: makes a conflict copy
 
 mod copy;
@@ -59,9 +59,13 @@ impl From<StoreError> for Abort {
 }
 
 pub(crate) async fn run_job<S: Sides>(guard: Guard<'_, S>, Job { repository, work }: Job) -> Outcome {
-    let (guard, log) = (&guard, Log::default());
+    let guard = &guard;
+    let log = Log::default();
     let ended = match work {
         Work::Digest(files) => Box::pin(Downloads::new(guard).read_digests(&files)).await,
+        Work::ReadPackLists(lists, side) => {
+            Box::pin(Downloads::new(guard).read_pack_lists(&lists, side)).await
+        }
         Work::Scan(known) => Box::pin(Scanner { guard }.begin(&repository, &known)).await,
         Work::Probe => Box::pin(probe_transactions(guard, &repository)).await,
         Work::Act(plan) => Box::pin(carry_out(guard, &log, &plan)).await,

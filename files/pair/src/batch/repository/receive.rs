@@ -44,8 +44,8 @@ pub(super) struct Receiver<'a, S> {
 
 impl<S: Sides> Receiver<'_, S> {
     pub(super) async fn receive(&self) -> Result<Ending, Abort> {
-        let (mut downloads, mut locks) =
-            (Downloads::new(self.guard), Locks::new(self.guard, self.log, &self.plan.scan));
+        let mut downloads = Downloads::new(self.guard);
+        let mut locks = Locks::new(self.guard, self.log, &self.plan.scan);
         let received = async {
             let mut fetched = downloads.fetch(self.list_differing()).await?;
             fetched.sort_by_key(|file| self.rank(&file.member.name));
@@ -73,7 +73,8 @@ impl<S: Sides> Receiver<'_, S> {
 
     /// `HEAD` goes first, so that git finds no repository with parts missing.
     pub(super) async fn remove(&self) -> Result<Ending, Abort> {
-        let (view, mut locks) = (&self.plan.view, Locks::new(self.guard, self.log, &self.plan.scan));
+        let view = &self.plan.view;
+        let mut locks = Locks::new(self.guard, self.log, &self.plan.scan);
         let emptied = async {
             self.save_journal(&[])?;
             self.lock(&mut locks).await?;
@@ -196,7 +197,8 @@ impl<S: Sides> Receiver<'_, S> {
     }
 
     async fn place_file(&self, Fetched { member, record, download }: &Fetched<'_>) -> Result<(), Abort> {
-        let (folder, name) = (self.guard.folder(), &member.name);
+        let folder = self.guard.folder();
+        let name = &member.name;
         let Found::File(file) = folder.look(download).await? else { return Err(CHANGED.into()) };
         match member.here {
             Some(_) => folder.replace(download, name).await?,

@@ -38,7 +38,8 @@ impl<S: Sides> Scanner<'_, S> {
 
     /// All files and folders in a folder, at any depth. Each folder comes before what it holds.
     pub(super) async fn list_all(&self, top: &Name) -> Result<Vec<(Name, Found)>, FolderError> {
-        let (mut all, mut unlisted) = (Vec::new(), vec![top.clone()]);
+        let mut all = Vec::new();
+        let mut unlisted = vec![top.clone()];
         while let Some(folder) = unlisted.pop() {
             let mut entries = self.guard.folder().list(&folder).await?;
             entries.sort_by(|one, other| one.0.cmp(&other.0));
@@ -51,7 +52,8 @@ impl<S: Sides> Scanner<'_, S> {
     }
 
     async fn read(&self, repository: &Name, known: &KnownFolders) -> Result<Scan, FolderError> {
-        let (mut scan, mut unlisted) = (Scan::default(), vec![repository.clone()]);
+        let mut scan = Scan::default();
+        let mut unlisted = vec![repository.clone()];
         while let Some(folder) = unlisted.pop() {
             let stamp = match git::locate(&folder) {
                 Some((_, Role::Object)) => self.guard.folder().stamp_folder(&folder).await?,

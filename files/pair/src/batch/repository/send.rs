@@ -4,6 +4,7 @@
 //! - Each transaction names the whole state with its versions, and fails if the store has any other name there, such as a lock.
 //! - Each transaction that deletes objects also writes a name of the state: `HEAD`, or without one the record of the folder. So a
 //!   transaction of another laptop that still counts on these objects fails.
+//! - A pack list is written by the last transaction. So it is still new to a laptop that has seen only some of the deletions.
 
 use std::collections::BTreeSet;
 
@@ -13,6 +14,7 @@ use crate::batch::{Failure, Guard, Log, Sides};
 use crate::known_bug::{self, KnownBug};
 use crate::plan::repository::{Ending, Member, Plan, Subfolder};
 use crate::plan::{Agreed, Fact, StepError, Synced};
+use crate::sets::git;
 use crate::{
     Condition, Folder, Name, Part, Record, Side, Skip, Store, StoreError, Transacted, Trouble, Upload, Verb,
 };
@@ -103,6 +105,7 @@ impl<S: Sides> Sender<'_, S> {
         let head = self.plan.view.find_head().filter(|head| head.here.is_some()).map(|head| &head.name);
         let writes_head = !known_bug::is_back(KnownBug::PruningUnannounced);
         let choose_file = |member: &Member| match (member.here, member.there) {
+            (Some(_), _) if !is_last && git::is_pack_list(&member.name) => Change::Keep,
             (Some(_), _) if member.differs() || Some(&member.name) == head && writes_head => Change::Put,
             (None, Some(_)) => Change::Delete,
             _ => Change::Keep,
@@ -145,7 +148,8 @@ impl<S: Sides> Sender<'_, S> {
         let expect = |version: Option<u64>| version.map_or(Condition::IfAbsent, Condition::IfVersion);
         let mut parts = Vec::new();
         for (member, change) in expected.files.iter().zip(&changes.files) {
-            let (name, version) = (member.name.clone(), member.there.map(|record| record.version));
+            let name = member.name.clone();
+            let version = member.there.map(|record| record.version);
             parts.extend(match (change, member.here, version) {
                 (Change::Put, Some((file, content)), _) => {
                     let upload = Upload {
@@ -160,7 +164,8 @@ impl<S: Sides> Sender<'_, S> {
             });
         }
         for (Subfolder { name, version, .. }, change) in expected.folders.iter().zip(&changes.folders) {
-            let (name, condition) = (name.clone(), expect(*version));
+            let name = name.clone();
+            let condition = expect(*version);
             parts.push(match (change, *version) {
                 (Change::Put, _) => Part::PutFolder { folder: disk.file(&name), name, condition },
                 (Change::Delete, Some(version)) => Part::Delete { name, version },
@@ -180,7 +185,9 @@ impl<S: Sides> Sender<'_, S> {
 
     fn note_changes(&self, expected: &mut Expected, changes: &Changes<'_>, version: u64) {
         for (member, change) in expected.files.iter_mut().zip(&changes.files) {
-            self.log.note(member.differs().then(|| describe_change(Side::There, member)));
+            if *change != Change::Keep && member.differs() {
+                self.log.note([describe_change(Side::There, member)]);
+            }
             let name = member.name.clone();
             match (change, member.here, member.there) {
                 (Change::Put, Some((file, content)), replaced) => {

@@ -1,12 +1,10 @@
-//! Keeps an accident with a repository on its laptop: half a move, lost objects, and a commit beside a deletion.
+//! Keeps an accident with a repository on its laptop: half a move, and a commit beside a deletion.
 //!
 //! # Invariants
 //! - A moved repository stays under its former name until the new one has reached the other side, which may refuse it.
-//! - Objects are deleted from the store only together with a new pack, or with their repository.
 
 use super::compare::Verdict;
 use super::steps::Presence;
-use super::view::View;
 use crate::plan::half_moves::find_new_name;
 use crate::plan::marks::Mark;
 use crate::plan::tree::Tree;
@@ -27,17 +25,6 @@ pub(super) fn hold_removal(tree: &Tree, repository: &Name, side: Side) -> Option
         Side::There => Hold::MovedHere { to },
         Side::Here => Hold::MovedThere { to },
     })
-}
-
-/// Has the objects fetched again that the disk has lost, unless git has repacked. Says whether there are any.
-pub(super) fn refetch_lost_objects(tree: &mut Tree, view: &View, verdict: Verdict) -> bool {
-    if verdict != Verdict::Send || view.has_new_pack() {
-        return false;
-    }
-    for (name, _) in &view.objects.pruned_here {
-        tree.set_base(name, None);
-    }
-    !view.objects.pruned_here.is_empty()
 }
 
 /// Marks a repository that one side has deleted and the other has changed, until it changes again. If the deletion was half of a move, the

@@ -3,6 +3,7 @@
 //! # Invariants
 //! - A state is replaced or removed only if the base, the journal or the other side has all that counts of it.
 
+use super::remains::{Activity, find_lost_part};
 use super::steps::Presence;
 use super::view::{Member, View};
 use crate::base::Notes;
@@ -27,8 +28,8 @@ pub(crate) enum Verdict {
     Remove(Side),
 }
 
-/// A side has files of a repository, but no `HEAD`.
-pub(super) struct MissingHead(pub(super) Side);
+/// A side has files of a repository, but lacks this name.
+pub(super) struct Incomplete(pub(super) Side, pub(super) Name);
 
 pub(super) struct Comparison<'a> {
     pub(super) view: &'a View,
@@ -36,9 +37,13 @@ pub(super) struct Comparison<'a> {
 }
 
 impl Comparison<'_> {
-    pub(super) fn decide(&self, tree: &Tree, presence: Presence) -> Result<Option<Verdict>, MissingHead> {
+    pub(super) fn decide(&self, tree: &Tree, presence: Presence) -> Result<Option<Verdict>, Incomplete> {
         let View { files, objects, folders, .. } = self.view;
         let is_interrupted = !self.notes.journal.is_empty();
+        if presence.in_base && !is_interrupted {
+            self.check_complete(tree, presence)?;
+        }
+        let lacks_head = |side| Incomplete(side, git::name_head(self.view.repository.as_str()));
         let has_files_here = files.iter().any(|member| member.here.is_some());
         let has_files_there = files.iter().any(|member| member.there.is_some());
         // Where a side has no repository, what it lacks is no change of that repository.
@@ -63,13 +68,13 @@ impl Comparison<'_> {
             (true, true) => return Ok(None),
 
             (true, false) if has_files_there && (presence.in_base || is_changed_there) => {
-                return Err(MissingHead(Side::There));
+                return Err(lacks_head(Side::There));
             }
             (true, false) if presence.in_base && !is_changed_here => Verdict::Remove(Side::Here),
             (true, false) => Verdict::Send,
 
             (false, true) if has_files_here && presence.in_base && !is_interrupted => {
-                return Err(MissingHead(Side::Here));
+                return Err(lacks_head(Side::Here));
             }
             (false, true) if presence.in_base && !is_changed_there && !is_interrupted => {
                 Verdict::Remove(Side::There)
@@ -80,9 +85,9 @@ impl Comparison<'_> {
                 Verdict::Remove(Side::Here)
             }
             (false, false) if has_files_here || !objects.new_here.is_empty() => {
-                return Err(MissingHead(Side::Here));
+                return Err(lacks_head(Side::Here));
             }
-            (false, false) if has_files_there => return Err(MissingHead(Side::There)),
+            (false, false) if has_files_there => return Err(lacks_head(Side::There)),
             // The record of the folder stays until a removal is finished.
             (false, false) if !objects.pruned_here.is_empty() && folders[0].version.is_some() => {
                 Verdict::Remove(Side::There)
@@ -93,6 +98,27 @@ impl Comparison<'_> {
             }
             (false, false) => return Ok(None),
         }))
+    }
+
+    fn check_complete(&self, tree: &Tree, presence: Presence) -> Result<(), Incomplete> {
+        for (side, is_present) in [(Side::Here, presence.here), (Side::There, presence.there)] {
+            if is_present && let Some(name) = find_lost_part(tree, self.view, side, self.find_activity(side))
+            {
+                return Err(Incomplete(side, name));
+            }
+        }
+        Ok(())
+    }
+
+    fn find_activity(&self, side: Side) -> Activity {
+        let is_written = |member: &Member| {
+            let is_changed = match side {
+                Side::Here => self.is_changed_here(member),
+                Side::There => self.is_changed_there(member),
+            };
+            is_changed && member.hash_on(side).is_some() && git::is_locked_by_git(&member.name)
+        };
+        if self.list_counted().any(is_written) { Activity::Written } else { Activity::AtMostDeleted }
     }
 
     /// The contents whose digests have to be read before [`Comparison::decide`]. That of the disk is read at once, while it is there.
@@ -108,9 +134,23 @@ impl Comparison<'_> {
                 undigested.push((member.clone(), Side::Here));
             } else if lacks(member.hash_there()) && matters_there {
                 undigested.push((member.clone(), Side::There));
+                if Format::of(&member.name) == Some(Format::Index) {
+                    undigested.extend(
+                        self.list_new_shared_indexes(member).map(|shared| (shared.clone(), Side::There)),
+                    );
+                }
             }
         }
         undigested
+    }
+
+    /// Those beside this index that only the store has.
+    fn list_new_shared_indexes(&self, index: &Member) -> impl Iterator<Item = &Member> {
+        self.view.files.iter().filter(|member| {
+            member.here.is_none()
+                && member.name.parent() == index.name.parent()
+                && git::is_shared_index(&member.name)
+        })
     }
 
     fn list_counted(&self) -> impl Iterator<Item = &Member> {

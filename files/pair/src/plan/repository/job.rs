@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use super::compare::Verdict;
+use super::pruning::PackLists;
 use super::view::{Member, View};
 use crate::base::Notes;
 use crate::plan::row::Here;
@@ -20,6 +21,8 @@ pub(crate) struct Job {
 pub(crate) enum Work {
     /// Read the digests of these files.
     Digest(Vec<(Member, Side)>),
+    /// Read these pack lists.
+    ReadPackLists(Vec<Member>, Side),
     /// Ask whether the cluster has transactions. Without them, the objects would be stored in vain.
     Probe,
     /// List the repository on the disk.
@@ -47,6 +50,7 @@ pub(crate) struct Plan {
 pub(crate) enum Ending {
     /// With the hash and the digest of each content.
     Digested(Vec<(Hash, Hash)>),
+    ReadPackLists(PackLists),
     /// The cluster has transactions.
     Probed,
     Scanned(Scan),

@@ -1,17 +1,20 @@
 //! Plans each git repository as a whole (ADR 140). Its names have rows like all others, but `steps` lets them do little by themselves.
 //!
-//! - `view`: the rows of one repository; `compare`: which side has changed it; `progress`: its way to a `job`
-//! - `accidents`: what must not spread to the other side
-//! - this file: when each repository is considered, and which ones are listed as waiting
+//! - `view`: the rows of one repository; `compare`: which side has changed it; `progress`: its way to a `job`, once it is `quiet`
+//! - `accidents`, `pruning`, `remains`: what must not spread to the other side
+//! - `schedule`: when one repository is considered; this file: takes all of them in turn
 //!
 //! # Invariants
 //! - A repository has one job at a time. While that changes a side, none of its names takes a step.
-//! - A repository that has waited for [`PATIENCE`] is listed. A single run then leaves it alone, and a watch goes on trying.
 
 mod accidents;
 mod compare;
 mod job;
 mod progress;
+mod pruning;
+mod quiet;
+mod remains;
+mod schedule;
 mod steps;
 mod view;
 
@@ -21,28 +24,19 @@ use std::time::Duration;
 
 pub(crate) use self::compare::Verdict;
 pub(crate) use self::job::{Ending, Job, KnownFolders, Plan, Scan, Work};
-use self::progress::{Next, Progress, SHORT_PAUSE, check_removal};
+pub(crate) use self::pruning::PackLists;
+use self::schedule::Schedule;
 use self::steps::Presence;
 pub(super) use self::steps::{adapt_step, is_deleted_by_job};
 pub(crate) use self::view::{Member, Subfolder, View};
 use super::marks::Mark;
 use super::row::{Agreed, Here, Row, There};
-use super::task::StepError;
 use super::tree::Tree;
 use super::work_queue::WorkQueue;
 use crate::base::Notes;
 use crate::sets::git;
-use crate::{Hold, Mode, Modified, Name, Report, RepositoryWait, Side, Trouble, Unsynced, conflict};
+use crate::{Mode, Modified, Name, Report, Unsynced, conflict};
 
-/// How long a repository waits before it is listed.
-const PATIENCE: Duration = Duration::from_secs(6);
-/// How often a listed repository is considered although its rows are unchanged.
-const WAIT_PAUSE: Duration = Duration::from_secs(10);
-/// The pause after a first failure. It doubles with each further one.
-const FIRST_PAUSE: Duration = Duration::from_secs(2);
-const MAX_DOUBLINGS: u32 = 8;
-/// A repository that has changed under this many attempts in a row is left alone for a while.
-const MAX_ATTEMPTS: u32 = 8;
 const MAX_JOBS: usize = 8;
 
 /// What the names of a repository may do, apart from the usual.
@@ -50,6 +44,8 @@ const MAX_JOBS: usize = 8;
 pub(super) enum Phase {
     /// The state is going to be sent, so new objects are. Otherwise they stay, such as those of `git fetch`.
     Uploading,
+    /// The store has lost objects, so these are stored again.
+    Repairing,
     /// Nothing: a job is changing a side.
     Exclusive,
 }
@@ -84,30 +80,8 @@ impl Context<'_> {
 }
 
 #[derive(Default)]
-struct Repository {
-    progress: Progress,
-    presence: Presence,
-    /// It has to be considered at the next turn at which its names have no steps.
-    is_dirty: bool,
-    is_running: bool,
-    /// This run has nothing more to do with it.
-    is_finished: bool,
-    due: Option<Duration>,
-    /// The store is listed again when the pause is over.
-    needs_listing: bool,
-    /// It is due to be removed from this side, and may not be yet.
-    awaited_removal: Option<Side>,
-    waiting_since: Option<Duration>,
-    attempts: u32,
-    failures: u32,
-    trouble: Option<Trouble>,
-    /// Both sides were read anew since `trouble` was found, so it may be gone.
-    is_rechecked: bool,
-}
-
-#[derive(Default)]
 pub(crate) struct Repositories {
-    all: BTreeMap<Name, Repository>,
+    all: BTreeMap<Name, Schedule>,
     endings: Vec<(Name, Ending)>,
 }
 
@@ -122,7 +96,7 @@ impl Repositories {
 
     /// The notes that have to be saved. That has to follow the rows, or an empty journal would leave them unexplained.
     pub(crate) fn take_unsaved(&mut self) -> Vec<(Name, Notes)> {
-        let take = |(name, repository): (&Name, &mut Repository)| {
+        let take = |(name, repository): (&Name, &mut Schedule)| {
             let progress = &mut repository.progress;
             mem::take(&mut progress.has_unsaved_notes).then(|| (name.clone(), progress.notes.clone()))
         };
@@ -202,7 +176,7 @@ impl Repositories {
 
     /// Whether all that have something to do are listed.
     pub(super) fn is_settled(&self) -> bool {
-        let is_active = |repository: &Repository| {
+        let is_active = |repository: &Schedule| {
             let is_listed = repository.trouble.is_some() && !repository.is_rechecked;
             (repository.is_dirty || repository.due.is_some()) && !is_listed && !repository.is_finished
         };
@@ -216,7 +190,7 @@ impl Repositories {
     }
 
     fn list_unsynced(&self) -> Vec<Unsynced> {
-        let describe = |(name, repository): (&Name, &Repository)| {
+        let describe = |(name, repository): (&Name, &Schedule)| {
             Some(Unsynced { name: name.to_string(), trouble: repository.trouble.clone()? })
         };
         self.all.iter().filter_map(describe).collect()
@@ -231,179 +205,6 @@ impl Repositories {
         report.unsynced.extend(self.list_unsynced());
         report.unsynced.sort_by(|one, other| one.name.cmp(&other.name));
         report
-    }
-}
-
-impl Repository {
-    fn consider(&mut self, name: &Name, context: &mut Context<'_>, has_room: bool) -> Option<Work> {
-        if self.is_running || self.is_finished {
-            return None;
-        }
-        let now = context.now;
-        context.is_due = self.due.take_if(|due| *due <= now).is_some();
-        if context.is_due && mem::take(&mut self.needs_listing) {
-            context.wants_listing = true;
-            self.is_dirty = true;
-            return None;
-        }
-        self.is_dirty |= context.is_due;
-        if let Some(side) = self.awaited_removal {
-            match check_removal(name, side, context) {
-                None => {
-                    self.awaited_removal = None;
-                    self.note_change();
-                }
-                Some(Next::Hold(..)) => self.is_dirty |= self.waiting_since.is_none(),
-                Some(_) => {}
-            }
-        }
-        if !self.is_dirty || !has_room {
-            return None;
-        }
-        if context.has_work_within(name.as_str()) {
-            // Moving objects is no waiting, however long it takes.
-            self.waiting_since.take_if(|_| self.progress.is_moving_objects(context));
-            return None;
-        }
-        self.is_dirty = false;
-        self.due = None;
-        self.needs_listing = false;
-        self.awaited_removal = None;
-        let next = self.progress.advance(name, context);
-        self.follow(next, context)
-    }
-
-    fn follow(&mut self, next: Next, context: &Context<'_>) -> Option<Work> {
-        let now = context.now;
-        match next {
-            Next::Start(work) => return Some(work),
-            Next::Yield => {
-                self.is_dirty = true;
-                return None;
-            }
-            Next::Rest => self.note_success(),
-            Next::Lag(pause) => {
-                self.is_dirty = true;
-                self.due = Some(now + pause);
-                self.waiting_since = None;
-            }
-            Next::Consent(side) => {
-                self.note_success();
-                self.awaited_removal = Some(side);
-            }
-            Next::Hold(side, hold) => self.hold_removal(side, hold, now),
-            Next::Wait(_, pause) if now < *self.waiting_since.get_or_insert(now) + PATIENCE => {
-                self.due = Some(now + pause);
-            }
-            Next::Wait(cause @ RepositoryWait::Busy(_), pause) => {
-                self.list(Trouble::Repository(cause), pause, context)
-            }
-            Next::Wait(cause, _) | Next::Stuck(cause) => {
-                self.list(Trouble::Repository(cause), WAIT_PAUSE, context)
-            }
-            Next::OutdatedHere => self.repeat(None, context),
-            Next::OutdatedThere => self.list_store_later(context),
-        }
-        self.progress.scan = None;
-        None
-    }
-
-    /// Every move waits here until its new name is synced. So a single run goes on trying, and only a long wait is listed.
-    fn hold_removal(&mut self, side: Side, hold: Hold, now: Duration) {
-        self.awaited_removal = Some(side);
-        let listed_at = *self.waiting_since.get_or_insert(now) + PATIENCE;
-        if now < listed_at {
-            self.due = Some(listed_at);
-        } else {
-            self.trouble = Some(Trouble::Held(hold));
-            self.is_rechecked = false;
-        }
-    }
-
-    fn end_job(&mut self, name: &Name, ending: Ending, context: &mut Context<'_>) {
-        self.is_running = false;
-        if context.tree.phases.get(name) == Some(&Phase::Exclusive) {
-            self.progress.set_phase(name, context, None);
-            self.progress.unsettled.retain(|name| !is_settled(&context.tree.row(name.as_str())));
-        }
-        let progress = &mut self.progress;
-        match ending {
-            Ending::Digested(digests) => {
-                progress.notes.digests.extend(digests);
-                progress.has_unsaved_notes = true;
-                self.is_dirty = true;
-            }
-            Ending::Scanned(scan) => {
-                progress.scan = Some(scan);
-                self.is_dirty = true;
-            }
-            Ending::Sent(version) => {
-                progress.written = version;
-                progress.clear_journal();
-                self.note_change();
-            }
-            Ending::Received(digests) => {
-                progress.notes.digests.extend(digests);
-                progress.clear_journal();
-                self.note_change();
-            }
-            Ending::Copied(contents) => {
-                progress.notes.journal.extend(contents);
-                progress.has_unsaved_notes = true;
-                self.note_change();
-            }
-            Ending::Probed => {
-                progress.has_transactions = true;
-                self.note_change();
-            }
-            Ending::Predicted => self.is_finished = true,
-            Ending::OutdatedThere => self.list_store_later(context),
-            Ending::Failed(StepError::Changed) => self.repeat(None, context),
-            Ending::Failed(StepError::Trouble(trouble)) => self.fail(trouble, context),
-        }
-    }
-
-    fn note_success(&mut self) {
-        self.waiting_since = None;
-        self.attempts = 0;
-        self.failures = 0;
-        self.trouble = None;
-    }
-
-    fn note_change(&mut self) {
-        self.note_success();
-        self.is_dirty = true;
-    }
-
-    /// A watch usually hears the news from its feed before the pause is over.
-    fn list_store_later(&mut self, context: &Context<'_>) {
-        self.repeat(Some(if context.mode == Mode::Watch { FIRST_PAUSE } else { SHORT_PAUSE }), context);
-        self.needs_listing = true;
-    }
-
-    /// Tries again after a side has changed.
-    fn repeat(&mut self, pause: Option<Duration>, context: &Context<'_>) {
-        self.attempts += 1;
-        match pause {
-            _ if self.attempts >= MAX_ATTEMPTS => {
-                self.attempts = 0;
-                self.fail(Trouble::Restless, context);
-            }
-            Some(pause) => self.due = Some(context.now + pause),
-            None => self.is_dirty = true,
-        }
-    }
-
-    fn fail(&mut self, trouble: Trouble, context: &Context<'_>) {
-        self.list(trouble, FIRST_PAUSE * (1 << self.failures.min(MAX_DOUBLINGS)), context);
-        self.failures += 1;
-    }
-
-    fn list(&mut self, trouble: Trouble, pause: Duration, context: &Context<'_>) {
-        self.trouble = Some(trouble);
-        self.is_rechecked = false;
-        self.due = Some(context.now + pause);
-        self.is_finished = context.mode == Mode::Once;
     }
 }
 

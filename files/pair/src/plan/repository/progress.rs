@@ -2,17 +2,20 @@
 //!
 //! # Invariants
 //! - A state is sent or received only when the side that gets it has all objects of the side that has it.
+//! - Objects are deleted only if git has pruned them, or with their repository. Lost ones are copied back.
 //! - Nothing is done while either side has a lock, or before both have been quiet.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
-use super::accidents::{hold_removal, mark_if_kept, refetch_lost_objects};
-use super::compare::{Comparison, MissingHead, Verdict};
+use super::accidents::{hold_removal, mark_if_kept};
+use super::compare::{Comparison, Incomplete, Verdict};
 use super::job::{KnownFolders, Plan, Scan, Work};
+use super::pruning::{MissingObjects, PackLists};
+use super::quiet::{QUIET, Quiet};
 use super::steps::Presence;
-use super::view::{View, is_unknown_here};
+use super::view::{Member, View, is_unknown_here};
 use super::{Context, Phase};
 use crate::base::Notes;
 use crate::plan::ignore_file::lacks_rules;
@@ -20,8 +23,6 @@ use crate::plan::row::Content;
 use crate::sets::git::{self, Role};
 use crate::{Hold, Mode, Name, RepositoryWait, Side};
 
-/// A side is at rest when it has not changed for this long. Commands such as `git rebase` hold no lock between their steps.
-const QUIET: Duration = Duration::from_secs(2);
 /// How soon files that were too young are considered again.
 pub(super) const SHORT_PAUSE: Duration = Duration::from_millis(100);
 /// How soon a lock is looked for again.
@@ -51,32 +52,6 @@ pub(super) enum Next {
     Start(Work),
 }
 
-/// A value, and since when it has been the same.
-#[derive(Default)]
-struct Debounced<T> {
-    value: T,
-    since: Duration,
-}
-
-impl<T: PartialEq> Debounced<T> {
-    fn note(&mut self, value: T, now: Duration) {
-        if value != self.value {
-            *self = Debounced { value, since: now };
-        }
-    }
-
-    fn find_pause(&self, now: Duration) -> Option<Duration> {
-        Some((self.since + QUIET).saturating_sub(now)).filter(|pause| !pause.is_zero())
-    }
-}
-
-/// What changes whenever the state in the store does.
-#[derive(Clone, Copy, Default, PartialEq)]
-struct StoredState {
-    last_version: u64,
-    lost_names: usize,
-}
-
 /// What is remembered of a repository between two turns.
 #[derive(Default)]
 pub(super) struct Progress {
@@ -85,16 +60,14 @@ pub(super) struct Progress {
     pub(super) notes: Notes,
     pub(super) has_unsaved_notes: bool,
     pub(super) scan: Option<Scan>,
+    /// Those that were read last.
+    pub(super) pack_lists: PackLists,
     /// The version of our last transaction. The rows are complete up to it, even if the feed is behind.
     pub(super) written: u64,
     /// The cluster has answered a transaction in this session.
     pub(super) has_transactions: bool,
     known: Rc<KnownFolders>,
-    /// How many names the disk has lost. Their stamps cannot tell when that was.
-    lost_here: Debounced<usize>,
-    state_there: Debounced<StoredState>,
-    /// Every transaction writes `HEAD`, and needs no quiet time.
-    is_transacted: bool,
+    quiet: Quiet,
     lagging_since: Option<Duration>,
 }
 
@@ -105,7 +78,7 @@ impl Progress {
             return Next::Rest;
         }
         let view = View::read(context.tree, repository, &self.unsettled);
-        self.note_times(&view, context.now);
+        self.quiet.note_times(&view, context.now);
         if let Some(name) = &view.unknown {
             return Next::Stuck(RepositoryWait::Member(name.clone()));
         }
@@ -120,6 +93,9 @@ impl Progress {
             return Next::Start(Work::Digest(undigested));
         }
         let presence = Presence::read(context.tree, repository.as_str());
+        if context.tree.phases.get(repository) == Some(&Phase::Repairing) {
+            return self.end_repair(&view, presence, context);
+        }
         let verdict = match comparison.decide(context.tree, presence) {
             Ok(Some(verdict)) => verdict,
             Ok(None) => {
@@ -127,7 +103,9 @@ impl Progress {
                 self.clear_journal();
                 return Next::Rest;
             }
-            Err(MissingHead(side)) => return Next::Wait(RepositoryWait::MissingHead(side), QUIET),
+            Err(Incomplete(side, name)) => {
+                return Next::Wait(RepositoryWait::Incomplete { side, name }, QUIET);
+            }
         };
         if let Verdict::Remove(side) = verdict
             && presence.in_base
@@ -145,11 +123,12 @@ impl Progress {
         if let Some(next) = self.move_objects(&view, verdict, presence, context) {
             return next;
         }
+        if let Some(work) = self.read_pack_lists(&view, verdict, context) {
+            return Next::Start(work);
+        }
         if context.is_preview {
-            if refetch_lost_objects(context.tree, &view, verdict) {
-                return Next::Yield;
-            }
-            return Next::Start(Work::Predict(verdict, Box::new(view)));
+            let restoring = self.restore_lost_objects(&view, verdict, context);
+            return restoring.unwrap_or_else(|| Next::Start(Work::Predict(verdict, Box::new(view))));
         }
         self.await_rest(&view, context).unwrap_or_else(|| self.prepare_job(view, verdict, context))
     }
@@ -188,24 +167,6 @@ impl Progress {
         self.notes.journal.clear();
     }
 
-    fn note_times(&mut self, view: &View, now: Duration) {
-        let known = || view.files.iter().filter(|member| member.base.is_some());
-        let lost_here = known().filter(|member| member.here.is_none()).count();
-        let lost_there = known().filter(|member| member.there.is_none()).count();
-        self.lost_here.note(lost_here + view.objects.pruned_here.len(), now);
-        let former = self.state_there.value;
-        let state = StoredState {
-            last_version: view.find_last_version(),
-            lost_names: lost_there + view.objects.pruned_there.len(),
-        };
-        let is_written = state.last_version != former.last_version;
-        self.state_there.note(state, now);
-        if is_written || state.lost_names > former.lost_names {
-            let head = view.find_head().and_then(|head| head.there);
-            self.is_transacted = is_written && head.is_some_and(|head| head.version == state.last_version);
-        }
-    }
-
     fn drop_old_digests(&mut self, view: &View) {
         let in_rows = view
             .files
@@ -226,7 +187,8 @@ impl Progress {
         presence: Presence,
         context: &mut Context<'_>,
     ) -> Option<Next> {
-        let (objects, files) = (&view.objects, view.files.iter().filter(|member| member.base.is_some()));
+        let objects = &view.objects;
+        let files = view.files.iter().filter(|member| member.base.is_some());
         let (revived, missing): (Vec<&Name>, _) = match verdict {
             Verdict::Send => {
                 let files = files.filter(|member| !presence.there && member.there.is_none());
@@ -252,6 +214,57 @@ impl Progress {
         Some(if has_failed { Next::Stuck(cause) } else { Next::Wait(cause, LOCK_PAUSE) })
     }
 
+    /// The objects that this verdict would delete on the other side.
+    fn find_missing_objects<'a>(&'a self, view: &'a View, verdict: Verdict) -> Option<MissingObjects<'a>> {
+        let side = match verdict {
+            Verdict::Send => Side::Here,
+            Verdict::Receive => Side::There,
+            Verdict::Conflict | Verdict::Remove(_) => return None,
+        };
+        Some(MissingObjects { view, notes: &self.notes, side })
+    }
+
+    /// `None` if all that matter have been read. A dry run downloads nothing.
+    fn read_pack_lists(&self, view: &View, verdict: Verdict, context: &Context<'_>) -> Option<Work> {
+        let missing = self.find_missing_objects(view, verdict)?;
+        let lists: Vec<Member> = missing.list_new_pack_lists().into_iter().cloned().collect();
+        let mut hashes = lists.iter().filter_map(|list| list.hash_on(missing.side));
+        let is_readable = missing.side == Side::Here || !context.is_preview;
+        let is_wanted = is_readable && hashes.any(|hash| !self.pack_lists.contains_key(&hash));
+        is_wanted.then_some(Work::ReadPackLists(lists, missing.side))
+    }
+
+    /// Has the objects copied back that a side has lost. `None` if there are none.
+    fn restore_lost_objects(&self, view: &View, verdict: Verdict, context: &mut Context<'_>) -> Option<Next> {
+        let missing = self.find_missing_objects(view, verdict)?;
+        if missing.are_pruned(context.tree, &self.pack_lists) {
+            return None;
+        }
+        if missing.side == Side::Here {
+            view.objects.pruned_here.iter().for_each(|(name, _)| context.tree.set_base(name, None));
+            return Some(Next::Yield);
+        }
+        // Another laptop sends its pack list with the last of its deletions.
+        if let Some(pause) =
+            self.quiet.find_pause_after_transaction(context.now).filter(|_| !context.is_preview)
+        {
+            return Some(Next::Wait(RepositoryWait::Busy(Side::There), pause));
+        }
+        self.set_phase(&view.repository, context, Some(Phase::Repairing));
+        Some(Next::Yield)
+    }
+
+    /// An object that the store refuses, as from a key that may only read, counts as new. So it holds up no other laptop's commit.
+    fn end_repair(&self, view: &View, presence: Presence, context: &mut Context<'_>) -> Next {
+        let lost = || view.objects.pruned_there.iter().map(|(name, _)| name).filter(|_| presence.there);
+        if let Some(failed) = lost().find(|name| context.work_queue.troubles.is_retried(name)) {
+            return Next::Stuck(RepositoryWait::Member(failed.clone()));
+        }
+        lost().for_each(|name| context.tree.set_base(name, None));
+        self.set_phase(&view.repository, context, None);
+        Next::Yield
+    }
+
     /// `None` if both sides are at rest.
     fn await_rest(&mut self, view: &View, context: &mut Context<'_>) -> Option<Next> {
         let now = context.now;
@@ -264,7 +277,7 @@ impl Progress {
         };
         let is_young =
             racy().any(|(_, (file, content))| Content::read(content.hash, file, context.wall_clock).is_racy);
-        let loss_pause = self.lost_here.find_pause(now).filter(|_| self.lost_here.value > 0);
+        let loss_pause = self.quiet.find_pause_here(now);
         if let Some(pause) = loss_pause.or_else(|| is_young.then_some(SHORT_PAUSE)) {
             return Some(Next::Wait(RepositoryWait::Busy(Side::Here), pause));
         }
@@ -272,11 +285,7 @@ impl Progress {
             context.touched.extend(racy().map(|(name, _)| name.clone()));
             return Some(Next::Yield);
         }
-        let has_news_there = self.state_there.value.lost_names > 0
-            || view.files.iter().any(|member| member.hash_there() != member.hash_in_base());
-        if let Some(pause) =
-            self.state_there.find_pause(now).filter(|_| has_news_there && !self.is_transacted)
-        {
+        if let Some(pause) = self.quiet.find_pause_there(view, now) {
             return Some(Next::Wait(RepositoryWait::Busy(Side::There), pause));
         }
         if view.find_last_version() > context.tree.followed().max(self.written) {
@@ -303,9 +312,9 @@ impl Progress {
             return Next::OutdatedHere;
         }
         Rc::make_mut(&mut self.known).extend(std::mem::take(&mut scan.settled));
-        // Only now is it certain that no new pack is still to be reported.
-        if refetch_lost_objects(context.tree, &view, verdict) {
-            return Next::Yield;
+        // Only now is it certain that no new pack or pack list is still to be reported.
+        if let Some(next) = self.restore_lost_objects(&view, verdict, context) {
+            return next;
         }
         let differing = view.files.iter().filter(|member| member.differs());
         let journal: Vec<_> = match verdict {
@@ -318,7 +327,8 @@ impl Progress {
         self.notes.journal.extend(journal);
         self.set_phase(&view.repository, context, Some(Phase::Exclusive));
         let deletions = list_deletions(&view, verdict, context);
-        let (known, notes) = (self.known.clone(), self.notes.clone());
+        let known = self.known.clone();
+        let notes = self.notes.clone();
         Next::Start(Work::Act(Box::new(Plan { verdict, view, scan, known, deletions, notes })))
     }
 }

@@ -86,8 +86,17 @@ fn adapt_folder(tree: &Tree, name: &Name, role: Role, presence: Presence, step: 
         Step::Note(_) => step,
         Step::MakeFolder { .. } if presence.there && tree.within(name.as_str()).any(is_wanted) => step,
         Step::Delete { .. } | Step::RemoveFolder if role == Role::Object => step,
+        Step::RemoveFolder if is_left_by_submodule(tree, name) => step,
         _ => Step::Rest,
     }
+}
+
+/// The folders of a deleted submodule outlast its state, because those of its objects go later.
+fn is_left_by_submodule(tree: &Tree, folder: &Name) -> bool {
+    let Some(repository) = git::find_repository(folder) else { return false };
+    let mut above = folder.ancestors().filter(|above| above.len() > repository.len());
+    folder.as_str()[repository.len()..].starts_with("modules/")
+        && above.all(|above| !Presence::read(tree, above).here)
 }
 
 fn decide_state(row: &Row, presence: Presence) -> Step {
@@ -111,6 +120,11 @@ fn decide_object(row: &Row, presence: Presence, phase: Option<Phase>) -> Step {
     match (&row.here, row.record()) {
         (Here::File(local), Some(record)) => compare_objects(row, *local, record),
         (Here::File(local), None) if row.base.is_none() && phase == Some(Phase::Uploading) => {
+            put(*local, None)
+        }
+        (Here::File(local), None)
+            if row.base.is_some() && presence.there && phase == Some(Phase::Repairing) =>
+        {
             put(*local, None)
         }
         (Here::Absent, Some(record)) if presence.there && !row.is_same_there() => {

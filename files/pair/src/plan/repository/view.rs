@@ -6,7 +6,7 @@ use super::steps::is_same;
 use crate::plan::row::{Content, Here, Local, Row, Synced, There};
 use crate::plan::tree::Tree;
 use crate::sets::git::{self, Role};
-use crate::{Hash, LocalFile, Name, Record};
+use crate::{Hash, LocalFile, Name, Record, Side};
 
 /// A file of the state.
 #[derive(Clone, Debug)]
@@ -49,8 +49,6 @@ pub(crate) struct View {
     /// The beginnings of the names that are no part of the state.
     pub(crate) skipped: Vec<Name>,
     pub(crate) objects: Objects,
-    /// The latest version among the packs on the disk. One that is not stored yet is later than all.
-    last_pack_version: u64,
     pub(super) lock_there: Option<Name>,
     /// A name of which a side is not known.
     pub(super) unknown: Option<Name>,
@@ -65,6 +63,13 @@ impl Member {
 
     pub(crate) fn hash_there(&self) -> Option<Hash> {
         self.there.map(|record| record.hash)
+    }
+
+    pub(crate) fn hash_on(&self, side: Side) -> Option<Hash> {
+        match side {
+            Side::Here => self.hash_here(),
+            Side::There => self.hash_there(),
+        }
     }
 
     pub(super) fn hash_in_base(&self) -> Option<Hash> {
@@ -88,7 +93,6 @@ impl View {
             folders: Vec::new(),
             skipped: Vec::new(),
             objects: Objects::default(),
-            last_pack_version: 0,
             lock_there: None,
             unknown: None,
             is_unfinished: false,
@@ -102,10 +106,6 @@ impl View {
                 view.skipped.push(name.clone());
             }
             match role {
-                Role::Object if name.leaf().ends_with(".pack") && matches!(row.here, Here::File(_)) => {
-                    let version = row.record().map_or(u64::MAX, |record| record.version);
-                    view.last_pack_version = view.last_pack_version.max(version);
-                }
                 Role::Object => {}
                 Role::Lock if row.record().is_some() => view.lock_there = Some(name),
                 Role::Lock => {}
@@ -118,7 +118,8 @@ impl View {
                 }
                 _ if !view.check_known(&name, &row) => {}
                 _ if name.is_folder() => {
-                    let (is_here, is_there) = (row.here == Here::Folder, is_stored());
+                    let is_here = row.here == Here::Folder;
+                    let is_there = is_stored();
                     let version = row.record().map(|record| record.version);
                     unread.extend(tree.list_children(&name));
                     view.folders.push(Subfolder { name, is_here, is_there, version });
@@ -159,19 +160,25 @@ impl View {
         }
     }
 
+    pub(super) fn find_member(&self, path: &str) -> Option<&Member> {
+        let at = self.files.binary_search_by(|member| member.name.as_str().cmp(path)).ok()?;
+        self.files.get(at)
+    }
+
     pub(crate) fn find_head(&self) -> Option<&Member> {
-        let head = git::name_head(self.repository.as_str());
-        self.files.iter().find(|member| member.name == head)
+        self.find_member(git::name_head(self.repository.as_str()).as_str())
     }
 
     pub(crate) fn is_file_there(&self, path: &str) -> bool {
-        let found = self.files.binary_search_by(|member| member.name.as_str().cmp(path));
-        found.is_ok_and(|at| self.files[at].there.is_some())
+        self.find_member(path).is_some_and(|member| member.there.is_some())
     }
 
-    /// Whether the disk has got a pack since the state was stored.
-    pub(super) fn has_new_pack(&self) -> bool {
-        self.last_pack_version > self.find_last_version()
+    /// Whether this side has a file of the state in this folder, at any depth.
+    pub(super) fn has_state_within(&self, folder: &str, side: Side) -> bool {
+        let first = self.files.partition_point(|member| member.name.as_str() < folder);
+        let mut within =
+            self.files[first..].iter().take_while(|member| member.name.as_str().starts_with(folder));
+        within.any(|member| member.hash_on(side).is_some())
     }
 
     /// The version of the last write to the state in the store.
@@ -199,6 +206,15 @@ impl Objects {
             }
             _ => {}
         }
+    }
+}
+
+/// Whether a side has this file or folder.
+pub(super) fn exists_on(tree: &Tree, name: &str, side: Side) -> bool {
+    match side {
+        Side::Here => tree.row(name).here != Here::Absent,
+        Side::There if name.ends_with('/') => tree.within(name).any(|(_, row)| row.there != There::Absent),
+        Side::There => tree.row(name).there != There::Absent,
     }
 }
 

@@ -9,6 +9,7 @@
 
 mod changes;
 mod duplicate;
+mod flush;
 mod ignore_file;
 mod links;
 mod mounts;
@@ -17,6 +18,9 @@ mod skipped;
 mod space;
 mod spelling;
 mod successors;
+#[cfg(test)]
+#[cfg(unix)]
+mod tests;
 mod trash_modes;
 mod usage;
 
@@ -37,6 +41,7 @@ use gossamer_world::{Blocking, World};
 use parking_lot::RwLock;
 
 use self::changes::Changes;
+use self::flush::Flush;
 pub(super) use self::links::make_link;
 use self::scanner::Scanner;
 use self::skipped::SkippedName;
@@ -47,9 +52,6 @@ use crate::{
     Attributes, DiskSpace, Duplicate, Folder, FolderError, Found, Hash, Marker, Name, Skip, Skipped, Stamp,
     Touched, Trouble,
 };
-
-/// Up to this many names are flushed one by one. The whole file system may have much more to write, for other programs.
-const MAX_SINGLE_FLUSHES: usize = 16;
 
 /// The local side of a pair.
 pub struct DiskFolder {
@@ -76,7 +78,8 @@ enum Content {
 impl DiskFolder {
     /// `root` is absolute, and has no links. If it does not exist, it looks empty.
     pub fn new(root: &Path, there: &str, exclude: Exclude) -> DiskFolder {
-        let (scanner, blocking) = (Arc::new(Scanner::new(root)), World::real().blocking);
+        let scanner = Arc::new(Scanner::new(root));
+        let blocking = World::real().blocking;
         DiskFolder {
             root: root.to_owned(),
             there: there.to_owned(),
@@ -175,7 +178,8 @@ impl Folder for DiskFolder {
     }
 
     async fn list(&self, folder: &Name) -> Result<Vec<(Name, Found)>, FolderError> {
-        let (scanner, folder) = (self.scanner.clone(), folder.to_folder());
+        let scanner = self.scanner.clone();
+        let folder = folder.to_folder();
         self.blocking.run(move || scanner.list(&folder)).await
     }
 
@@ -249,7 +253,8 @@ impl Folder for DiskFolder {
     }
 
     async fn copy(&self, from: &Name, to: &Name) -> Result<(), FolderError> {
-        let (from, to) = (self.reach_file(from)?, self.scanner.reach(to)?);
+        let from = self.reach_file(from)?;
+        let to = self.scanner.reach(to)?;
         let copy = move || {
             let mut source = File::open(from)?;
             let mode = Mode::of(&source.metadata()?).bits() & 0o666 | 0o600;
@@ -267,14 +272,16 @@ impl Folder for DiskFolder {
     }
 
     async fn rename_folder(&self, from: &Name, to: &Name) -> Result<(), FolderError> {
-        let (from, to) = (self.scanner.reach(from)?, self.scanner.reach(to)?);
+        let from = self.scanner.reach(from)?;
+        let to = self.scanner.reach(to)?;
         duplicate::rename_folder(&from, &to)?;
         self.scanner.spellings.note_added(&to);
         Ok(())
     }
 
     async fn duplicate(&self, from: &Name, to: &Name, how: Duplicate) -> Result<(), FolderError> {
-        let (from, to) = (self.scanner.reach(from)?, self.scanner.reach(to)?);
+        let from = self.scanner.reach(from)?;
+        let to = self.scanner.reach(to)?;
         Ok(self.blocking.run(move || duplicate::duplicate(&from, &to, how)).await?)
     }
 
@@ -323,18 +330,11 @@ impl Folder for DiskFolder {
     }
 
     async fn flush(&self, names: &[Name]) -> Result<(), FolderError> {
-        let is_few = cfg!(unix) && names.len() <= MAX_SINGLE_FLUSHES;
-        let above = names.iter().flat_map(|name| name.ancestors().chain([""]));
-        let all: BTreeSet<&str> = names.iter().map(Name::as_str).chain(above).collect();
-        let paths: Vec<PathBuf> =
-            all.into_iter().filter_map(|name| user_file::join(&self.root, name).ok()).collect();
-        let root = self.root.clone();
-        let flush = move || match is_few && paths.iter().try_for_each(|path| flush_one(path)).is_ok() {
-            true => Ok(()),
-            false if cfg!(windows) => paths.iter().try_for_each(|path| flush_unless_held(&root, path)),
-            false => user_file::flush_many(&root, &paths),
-        };
-        if names.is_empty() { Ok(()) } else { Ok(self.blocking.run(flush).await?) }
+        if names.is_empty() {
+            return Ok(());
+        }
+        let flush = Flush::new(&self.root, names);
+        Ok(self.blocking.run(move || flush.run()).await?)
     }
 
     async fn touched(&self) -> Touched {
@@ -365,79 +365,4 @@ pub(super) fn convert_stamp(stamp: user_file::Stamp) -> Stamp {
 pub(super) fn give_attributes(file: &File, attributes: Attributes) -> io::Result<()> {
     user_file::set_executable(file, attributes.executable)?;
     attributes.modified.give(file)
-}
-
-fn flush_one(path: &Path) -> io::Result<()> {
-    match Stat::of_path(path).map(|stat| stat.kind) {
-        Ok(Kind::File | Kind::Folder) => File::open(path)?.sync_all(),
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-        _ => Ok(()),
-    }
-}
-
-/// Windows flushes only what may be opened for writing. A file of the user's that is read-only or held open must not stop the others, but
-/// a download has to be on the disk.
-fn flush_unless_held(root: &Path, path: &Path) -> io::Result<()> {
-    let is_download = || path.starts_with(root.join(crate::STATE_FOLDER).join("downloads"));
-    match user_file::flush_many(root, [path]) {
-        Err(error) if user_file::is_busy(&error) && !is_download() => Ok(()),
-        flushed => flushed,
-    }
-}
-
-#[cfg(test)]
-#[cfg(unix)]
-mod tests {
-    use std::os::unix::fs::symlink;
-
-    use super::*;
-
-    fn name(text: &str) -> Name {
-        Name::parse(text).unwrap()
-    }
-
-    /// What lies behind a link is unknown, and no call changes it.
-    #[tokio::test]
-    async fn links_lead_nowhere() {
-        let (inside, outside) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        fs::write(inside.path().join("own"), "own").unwrap();
-        fs::write(outside.path().join("other"), "other").unwrap();
-        symlink(outside.path(), inside.path().join("out")).unwrap();
-        symlink(outside.path().join("other"), inside.path().join("link")).unwrap();
-        let folder = DiskFolder::new(inside.path(), "docs/", Exclude::default());
-        for unknown in ["out", "out/", "out/other", "out/none", "link"] {
-            assert!(matches!(folder.look(&name(unknown)).await, Ok(Found::Unknown(_))), "{unknown}");
-        }
-        for absent in ["none", "none/a", "own/a", "OWN"] {
-            assert_eq!(folder.look(&name(absent)).await, Ok(Found::Absent), "{absent}");
-        }
-        assert!(folder.list(&name("out/")).await.is_err());
-        assert_ne!(folder.hash(&name("link")).await, Ok(Hash::of(b"other")));
-        for (from, to) in [("own", "out/own"), ("out/other", "other"), ("link", "other"), ("own", "link")] {
-            assert!(folder.rename(&name(from), &name(to)).await.is_err(), "{from} {to}");
-        }
-        assert!(
-            folder.make_folder(&name("out/new/")).await.is_err()
-                && folder.remove(&name("out/")).await.is_err()
-        );
-        assert_eq!([&inside, &outside].map(|dir| fs::read_dir(dir).unwrap().count()), [3, 1]);
-    }
-
-    /// A link is checked at each name that it gets, and one in the trash is no way to another place.
-    #[tokio::test]
-    async fn no_rename_takes_a_link_where_it_leads_out() {
-        let dir = tempfile::tempdir().unwrap();
-        let trash = ".gossamer-pair/trash/day/hash";
-        ["a", &format!("{trash}/a")].iter().for_each(|it| fs::create_dir_all(dir.path().join(it)).unwrap());
-        for (link, target) in [("a/up", ".."), ("a/next", "."), ("own", "/missing"), ("a/hop", "own/x")] {
-            symlink(target, dir.path().join(link)).unwrap();
-        }
-        let folder = DiskFolder::new(dir.path(), "docs/", Exclude::default());
-        let rename = async |from: &str, to: &str| folder.rename(&name(from), &name(to)).await;
-        for (from, to) in [("a/up", "up"), ("a/hop", "hop"), ("a/next", "a/up/next")] {
-            assert!(rename(from, to).await.is_err(), "{from} {to}");
-        }
-        rename("a/up", &format!("{trash}/a/up")).await.unwrap();
-        assert_eq!(rename("a/next", &format!("{trash}/a/up/next")).await, Err(FolderError::Missing));
-    }
 }

@@ -96,7 +96,8 @@ mod tests {
     #[test]
     fn twins() {
         let dir = tempfile::tempdir().unwrap();
-        let (spellings, at) = (Spellings::default(), |leaf: &str| dir.path().join(leaf));
+        let spellings = Spellings::default();
+        let at = |leaf: &str| dir.path().join(leaf);
         fs::write(at("Käse"), "").unwrap();
         let twins = ["Käse", "käse", "Ka\u{308}se", "gone"].map(|leaf| spellings.is_twin(&at(leaf)).unwrap());
         assert_eq!(twins, [false, true, true, false]);

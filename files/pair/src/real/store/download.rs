@@ -34,7 +34,8 @@ impl Downloader<'_> {
         &self,
         downloads: Vec<Download<Option<PathBuf>>>,
     ) -> Vec<Result<(), StoreError>> {
-        let (mut results, mut wanted) = (Vec::new(), Vec::new());
+        let mut results = Vec::new();
+        let mut wanted = Vec::new();
         for (position, download) in downloads.into_iter().enumerate() {
             match self.admit(position, download) {
                 Ok(download) => wanted.push(download),
@@ -85,7 +86,8 @@ impl Downloader<'_> {
         };
         progress.moved(found.iter().flatten().map(|(info, _)| info.size).sum());
         let write = move || {
-            let (mut fetched, mut left) = (Vec::new(), Vec::new());
+            let mut fetched = Vec::new();
+            let mut left = Vec::new();
             for (wanted, found) in group.into_iter().zip(found) {
                 match found {
                     Some((info, content)) if info.version == wanted.record.version => {
@@ -138,7 +140,8 @@ impl Wanted {
         // On Windows, the only permission is "read-only", and such a download could not be flushed.
         let former = self.replaces.as_deref().filter(|_| cfg!(unix)).filter(is_file);
         let Some(former) = former.and_then(|path| fs::symlink_metadata(path).ok()) else { return Ok(()) };
-        let (file, mut permissions) = (user_file::open_attributes(&self.into)?, former.permissions());
+        let file = user_file::open_attributes(&self.into)?;
+        let mut permissions = former.permissions();
         drop_special_bits(&mut permissions);
         user_file::ignore_unsupported(file.set_permissions(permissions))?;
         user_file::set_executable(&file, self.record.attributes.executable)?;
@@ -157,7 +160,8 @@ fn drop_special_bits(_permissions: &mut fs::Permissions) {
 
 /// Puts successive small files together, as many as one request may name.
 fn group(all: Vec<Wanted>) -> Vec<Vec<Wanted>> {
-    let (mut groups, mut room_bytes) = (Vec::<Vec<Wanted>>::new(), None);
+    let mut groups = Vec::<Vec<Wanted>>::new();
+    let mut room_bytes = None;
     for wanted in all {
         let small_bytes = usize::try_from(wanted.record.size).ok().filter(|size| *size <= INLINE_BYTES);
         let left_bytes =

@@ -73,8 +73,8 @@ impl ClusterFeed {
         let mut converted = Vec::with_capacity(changes.len());
         for change in changes {
             let Some(name) = self.shorten(&change.name) else { continue };
-            let (index, marks) =
-                (change.index, Marks { posix: change.posix, is_unfinished: change.is_unfinished });
+            let index = change.index;
+            let marks = Marks { posix: change.posix, is_unfinished: change.is_unfinished };
             let record = match gossamer_client::Change::of_wire(change).ok_or_else(refuse_nonsense)?.what {
                 What::Created(info) | What::Replaced(info) => Some(self.link.records.convert(&info, marks)),
                 What::Removed { name, version } => {
@@ -108,7 +108,8 @@ impl Feed for ClusterFeed {
     }
 
     async fn changes(&mut self) -> Result<Vec<Change>, StoreError> {
-        let (Link { client, there, .. }, from) = (&*self.link, self.began + 1);
+        let Link { client, there, .. } = &*self.link;
+        let from = self.began + 1;
         let follow = |messages| send_changes(client.clone(), there.clone(), from, messages);
         let messages = self.messages.get_or_insert_with(|| Fetched::spawn(follow));
         let message = messages.received.recv().await.ok_or(StoreError::Gap)??;

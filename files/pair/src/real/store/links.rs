@@ -33,7 +33,8 @@ impl Symlinks<'_> {
             return Err(StoreError::Changed);
         }
         let source = BytesSource::new(Bytes::from(target.into_os_string().into_encoded_bytes()));
-        let (full, attributes) = (self.0.complete(name), upload.attributes);
+        let full = self.0.complete(name);
+        let attributes = upload.attributes;
         let options = PutOptions { condition: Some(condition), attributes: Some(attributes) };
         match Box::pin(self.put_with_mode(&full, source, options, SYMLINK | 0o777)).await {
             Ok(Stored { version, size, blake3, .. }) => {
@@ -73,7 +74,8 @@ impl Symlinks<'_> {
         &self,
         downloads: Vec<Download<Option<PathBuf>>>,
     ) -> Vec<Result<(), StoreError>> {
-        let (mut links, mut files) = (Vec::new(), Vec::new());
+        let mut links = Vec::new();
+        let mut files = Vec::new();
         for (position, download) in downloads.into_iter().enumerate() {
             if self.0.records.is_link(&self.0.complete(&download.name), download.record) {
                 links.push((position, download));

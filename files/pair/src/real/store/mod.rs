@@ -59,7 +59,9 @@ struct Link {
 impl ClusterStore {
     /// `there` ends with a slash. `progress` hears of the bytes of all files.
     pub fn new(client: Client, there: &str, progress: Arc<dyn Progress>) -> ClusterStore {
-        let (records, budget, world) = (Records::default(), Budget::default(), World::real());
+        let records = Records::default();
+        let budget = Budget::default();
+        let world = World::real();
         let opens = Semaphore::new(MAX_OPENS);
         ClusterStore {
             link: Rc::new(Link {
@@ -175,11 +177,13 @@ impl Store for ClusterStore {
         upload: Upload<Self::File>,
         condition: Condition,
     ) -> Result<Record, StoreError> {
-        let (links, full) = (Symlinks(&self.link), self.link.complete(name));
+        let links = Symlinks(&self.link);
+        let full = self.link.complete(name);
         if let Some(path) = upload.file.as_deref().filter(|path| path.is_symlink()) {
             return Box::pin(links.put(name, path, &upload, condition)).await;
         }
-        let (link, Upload { file, stamp, attributes }) = (&*self.link, upload);
+        let link = &*self.link;
+        let Upload { file, stamp, attributes } = upload;
         link.refusals.check(&link.client, &full, stamp.size).await?;
         let replaces_link = links.is_replaced(name, condition).await?;
         let _room = link.budget.room_to_store(stamp.size).await;
@@ -260,7 +264,8 @@ impl Store for ClusterStore {
         to: &Name,
         condition: Condition,
     ) -> Result<u64, StoreError> {
-        let (from, to) = (self.link.complete(from), self.link.complete(to));
+        let from = self.link.complete(from);
+        let to = self.link.complete(to);
         self.link.records.check_ordinary(&from, version)?;
         match Box::pin(self.link.client.copy_version((&from, version), &to, Some(condition))).await {
             Ok(version) => Ok(version),
@@ -275,7 +280,8 @@ impl Store for ClusterStore {
         to: &Name,
         condition: Condition,
     ) -> Result<u64, StoreError> {
-        let (from, to) = (self.link.complete(from), self.link.complete(to));
+        let from = self.link.complete(from);
+        let to = self.link.complete(to);
         self.link.records.check_ordinary(&from, version)?;
         match Box::pin(self.link.client.rename_version((&from, version), &to, Some(condition))).await {
             Ok(version) => Ok(version),
@@ -284,7 +290,8 @@ impl Store for ClusterStore {
     }
 
     async fn delete(&self, name: &Name, version: u64) -> Result<(), StoreError> {
-        let (full, condition) = (self.link.complete(name), Some(Condition::IfVersion(version)));
+        let full = self.link.complete(name);
+        let condition = Some(Condition::IfVersion(version));
         self.link.records.check_ordinary(&full, version)?;
         match Box::pin(self.link.client.delete(&full, condition)).await {
             Ok(_) => Ok(()),

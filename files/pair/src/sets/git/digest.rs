@@ -38,9 +38,10 @@ impl Format {
         Hash::of(b"")
     }
 
-    pub(crate) fn digest(self, content: &[u8]) -> Hash {
+    /// A split index also needs its shared index.
+    pub(crate) fn digest(self, content: &[u8], shared: Option<&[u8]>) -> Hash {
         match self {
-            Format::Index => digest_index(content).unwrap_or_else(|| Hash::of(content)),
+            Format::Index => digest_index(content, shared).unwrap_or_else(|| Hash::of(content)),
             Format::PackedReferences => {
                 let mut is_kept = false;
                 digest_lines(content, |line| {
@@ -76,7 +77,7 @@ mod tests {
 
     #[test]
     fn only_own_references_and_exclusions_count() {
-        let packed = |text: &str| Format::PackedReferences.digest(text.as_bytes());
+        let packed = |text: &str| Format::PackedReferences.digest(text.as_bytes(), None);
         let own = "1 refs/heads/main\n2 refs/tags/v1\n^3\n";
         let fetched =
             "# pack-refs with: sorted\n1 refs/heads/main\n4 refs/remotes/o/a\n^5\n2 refs/tags/v1\n^3\n";
@@ -85,7 +86,7 @@ mod tests {
         assert_ne!(packed(own), packed(&own.replace("1 refs", "4 refs")));
         assert_eq!(packed("# pack-refs\n4 refs/remotes/o/a\n"), Format::digest_nothing());
 
-        let excluded = |text: &str| Format::Exclusions.digest(text.as_bytes());
+        let excluded = |text: &str| Format::Exclusions.digest(text.as_bytes(), None);
         assert_eq!(excluded("*.o"), excluded("*.o\n/.gossamer-pair/\n"));
         assert_ne!(excluded("*.o\n"), excluded("*.o\n*.a\n"));
     }

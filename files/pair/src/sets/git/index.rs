@@ -1,24 +1,85 @@
 //! Reads git's index, in the versions 2 to 4 of gitformat-index(5), as far as it says what is staged.
 
+use super::split_index::Link;
 use crate::Hash;
 
 /// The lengths of SHA-1 and SHA-256. The file does not say which of them it has.
 const ID_LENGTHS: [usize; 2] = [20, 32];
 const HAS_EXTENDED_FLAGS: u16 = 0x4000;
+const STAGE_BITS: u16 = 0x3000;
 /// A longer path has this value in the flags, too.
 const LENGTH_BITS: u16 = 0x0fff;
 
-/// A hash of the paths, modes, object ids, stages and flags in an index. It leaves out what git only caches: times, inodes, sizes and
-/// optional extensions. `None` for an unknown format, and for a split index, which keeps its entries elsewhere.
-pub fn digest_index(content: &[u8]) -> Option<Hash> {
-    let [with_sha1, with_sha256] = ID_LENGTHS.map(|id_length| digest_entries(content, id_length));
-    with_sha1.xor(with_sha256)
+/// What an entry says of its path.
+#[derive(Clone, Copy)]
+pub(super) struct Staged<'a> {
+    mode: &'a [u8],
+    id: &'a [u8],
+    /// Without the length of the path.
+    flags: u16,
+    extended: u16,
 }
 
-fn digest_entries(content: &[u8], id_length: usize) -> Option<Hash> {
+impl Staged<'_> {
+    pub(super) fn stage(&self) -> u16 {
+        self.flags & STAGE_BITS
+    }
+}
+
+/// One entry, while it is read.
+pub(super) struct Entry<'a, 'p> {
+    pub(super) staged: Staged<'a>,
+    pub(super) path: &'p [u8],
+    /// How many bytes the path shares with the previous one.
+    pub(super) common: usize,
+}
+
+impl Entry<'_, '_> {
+    /// Hashing only what differs from the previous path keeps the work linear in the size of the file.
+    pub(super) fn add_to(&self, hasher: &mut blake3::Hasher) {
+        let Staged { mode, id, flags, extended } = self.staged;
+        hasher.update(mode).update(id);
+        hasher.update(&(flags | encode_length(self.path)).to_be_bytes()).update(&extended.to_be_bytes());
+        hasher.update(&(self.common as u64).to_be_bytes()).update(&self.path[self.common..]).update(&[0]);
+    }
+}
+
+/// A file that has been read as an index.
+pub(super) enum Index<'a> {
+    Whole,
+    /// Its entries are changes to those of a shared index.
+    Split(Link<'a>),
+}
+
+/// A hash of the paths, modes, object ids, stages and flags in an index. It leaves out what git only caches: times, inodes, sizes and
+/// optional extensions. `None` for an unknown format, and for a split index unless `shared` is the one that it names.
+pub fn digest_index(content: &[u8], shared: Option<&[u8]>) -> Option<Hash> {
+    let [with_sha1, with_sha256] = ID_LENGTHS.map(|id_length| {
+        let mut hasher = blake3::Hasher::new();
+        match read_index(content, id_length, |entry| entry.add_to(&mut hasher))? {
+            Index::Whole => Some(hasher.finalize()),
+            Index::Split(link) => link.digest_merged(content, shared?),
+        }
+    });
+    with_sha1.xor(with_sha256).map(|digest| Hash::from(*digest.as_bytes()))
+}
+
+/// The file beside a split index that has the rest of its entries.
+pub(crate) fn name_shared_index(content: &[u8]) -> Option<String> {
+    ID_LENGTHS.into_iter().find_map(|id_length| match read_index(content, id_length, |_| ())? {
+        Index::Whole => None,
+        Index::Split(link) => Some(link.name_shared_index()),
+    })
+}
+
+pub(super) fn read_index<'a>(
+    content: &'a [u8],
+    id_length: usize,
+    mut visit: impl FnMut(Entry<'a, '_>),
+) -> Option<Index<'a>> {
     let mut reader = Reader(content.get(..content.len().checked_sub(id_length)?)?.strip_prefix(b"DIRC")?);
     let version = reader.take_u32().filter(|version| (2..=4).contains(version))?;
-    let (mut hasher, mut path) = (blake3::Hasher::new(), Vec::new());
+    let mut path = Vec::new();
     for _ in 0..reader.take_u32()? {
         let left_before = reader.0.len();
         let mode = &reader.take(40)?[24..28];
@@ -27,37 +88,47 @@ fn digest_entries(content: &[u8], id_length: usize) -> Option<Hash> {
         let extended = if flags & HAS_EXTENDED_FLAGS == 0 { 0 } else { reader.take_u16()? };
         let kept = if version == 4 { path.len().checked_sub(reader.take_offset()?)? } else { 0 };
         let rest = reader.take_text()?;
-        // Hashing only what differs from the previous path keeps the work linear in the size of the file.
-        let same = path[kept..].iter().zip(rest).take_while(|(old, new)| old == new).count();
+        let common = kept + count_common(&path[kept..], rest);
         path.truncate(kept);
         path.extend_from_slice(rest);
-        if usize::from(flags & LENGTH_BITS) != path.len().min(LENGTH_BITS.into()) {
+        if flags & LENGTH_BITS != encode_length(&path) {
             return None;
         }
         if version < 4 {
             let length = left_before - reader.0.len();
             reader.take(length.next_multiple_of(8) - length)?;
         }
-        hasher.update(mode).update(id);
-        hasher.update(&(flags & !HAS_EXTENDED_FLAGS).to_be_bytes()).update(&extended.to_be_bytes());
-        hasher.update(&((kept + same) as u64).to_be_bytes()).update(&rest[same..]).update(&[0]);
+        let staged = Staged { mode, id, flags: flags & !(HAS_EXTENDED_FLAGS | LENGTH_BITS), extended };
+        visit(Entry { staged, path: &path, common });
     }
+    let mut index = Index::Whole;
     while !reader.0.is_empty() {
         let signature = reader.take(4)?;
         let length = reader.take_u32()?;
-        reader.take(length.try_into().ok()?)?;
-        // `sdir` only announces entries for folders.
-        if !signature[0].is_ascii_uppercase() && signature != b"sdir" {
-            return None;
+        let extension = reader.take(length.try_into().ok()?)?;
+        match signature {
+            b"link" => index = Index::Split(Link::read(extension, id_length)?),
+            // It only announces entries for folders.
+            b"sdir" => {}
+            _ if signature[0].is_ascii_uppercase() => {}
+            _ => return None,
         }
     }
-    Some(Hash::from(*hasher.finalize().as_bytes()))
+    Some(index)
 }
 
-struct Reader<'a>(&'a [u8]);
+pub(super) fn count_common(one: &[u8], other: &[u8]) -> usize {
+    one.iter().zip(other).take_while(|(one, other)| one == other).count()
+}
+
+fn encode_length(path: &[u8]) -> u16 {
+    path.len().min(LENGTH_BITS.into()) as u16
+}
+
+pub(super) struct Reader<'a>(pub(super) &'a [u8]);
 
 impl<'a> Reader<'a> {
-    fn take(&mut self, length: usize) -> Option<&'a [u8]> {
+    pub(super) fn take(&mut self, length: usize) -> Option<&'a [u8]> {
         self.0.split_off(..length)
     }
 
@@ -65,7 +136,7 @@ impl<'a> Reader<'a> {
         Some(u16::from_be_bytes(self.take(2)?.try_into().ok()?))
     }
 
-    fn take_u32(&mut self) -> Option<u32> {
+    pub(super) fn take_u32(&mut self) -> Option<u32> {
         Some(u32::from_be_bytes(self.take(4)?.try_into().ok()?))
     }
 
@@ -165,10 +236,10 @@ mod tests {
             let entries: Vec<Entry> =
                 (0..random.random_range(1..8)).map(|_| draw_entry(random, id_length)).collect();
             let mut file = write_index(random, &entries, b"TREE");
-            let digest = digest_index(&file);
+            let digest = digest_index(&file, None);
             assert!(digest.is_some(), "seed {seed}");
-            assert_eq!(digest_index(&write_index(random, &entries, b"UNTR")), digest, "seed {seed}");
-            assert_eq!(digest_index(&write_index(random, &entries, b"link")), None, "seed {seed}");
+            assert_eq!(digest_index(&write_index(random, &entries, b"UNTR"), None), digest, "seed {seed}");
+            assert_eq!(digest_index(&write_index(random, &entries, b"othr"), None), None, "seed {seed}");
 
             let mut changed = entries.clone();
             let entry = &mut changed[random.random_range(0..entries.len())];
@@ -180,15 +251,38 @@ mod tests {
                 4 => entry.extended ^= 0x2000,
                 _ => changed.push(draw_entry(random, id_length)),
             }
-            let other = digest_index(&write_index(random, &changed, b"TREE"));
+            let other = digest_index(&write_index(random, &changed, b"TREE"), None);
             assert!(other.is_some() && other != digest, "seed {seed}");
 
             for _ in 0..20 {
                 let at = random.random_range(0..file.len());
                 file[at] = random.random();
-                digest_index(&file);
-                digest_index(&file[..at]);
+                digest_index(&file, None);
+                digest_index(&file[..at], None);
             }
+        }
+    }
+
+    /// Git 2.47 has written these files. The split index deletes, replaces and adds entries, and has the same ones as the whole index.
+    #[test]
+    fn a_split_index_has_the_digest_of_the_whole_one() {
+        let whole = include_bytes!("samples/whole-index");
+        let shared = include_bytes!("samples/shared-index");
+        let split = include_bytes!("samples/split-index");
+        let digest = digest_index(whole, None);
+        assert!(digest.is_some() && digest != digest_index(shared, None));
+        assert_eq!(digest_index(split, Some(shared)), digest);
+        assert_eq!([digest_index(split, None), digest_index(split, Some(whole))], [None; 2]);
+        assert_eq!(
+            name_shared_index(split).as_deref(),
+            Some("sharedindex.9c3818a20b38c046c847ec3b0dc5740d804c8ed0")
+        );
+        assert_eq!(name_shared_index(whole), None);
+
+        for (at, byte) in (0..split.len()).flat_map(|at| [0, 1, 0x80, 0xff].map(|byte| (at, byte))) {
+            let mut damaged = split.to_vec();
+            damaged[at] = byte;
+            digest_index(&damaged, Some(shared));
         }
     }
 }

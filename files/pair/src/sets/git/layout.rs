@@ -3,6 +3,7 @@
 //! # Invariants
 //! - A file that no rule names is [`Role::State`], which is always safe.
 
+use super::split_index::SHARED_PREFIX;
 use crate::Name;
 use crate::known_bug::{self, KnownBug};
 
@@ -61,6 +62,17 @@ pub(crate) fn is_object_store(folder: &Name) -> bool {
     list_tails(&parts).any(|tail| matches!(tail, ["objects"] | ["lfs", "objects"]))
 }
 
+/// The folder of the repository, or of the submodule, that this object belongs to.
+pub(crate) fn find_git_folder(object: &Name) -> Option<&str> {
+    let parts = list_parts(object);
+    let tail = list_tails(&parts).find(|tail| classify_tail(tail, false) == Some(Role::Object))?;
+    object.as_str().strip_suffix(&tail.join("/"))
+}
+
+pub(crate) fn is_shared_index(name: &Name) -> bool {
+    name.leaf().starts_with(SHARED_PREFIX) && locate(name).is_some_and(|(_, role)| role == Role::Auxiliary)
+}
+
 /// Whether this is `hooks`, or is in there.
 pub(crate) fn is_hook(name: &Name) -> bool {
     list_tails(&list_parts(name)).any(|tail| tail.first() == Some(&"hooks"))
@@ -116,6 +128,8 @@ fn classify_tail(tail: &[&str], is_folder: bool) -> Option<Role> {
         ["refs", "remotes" | "prefetch", ..] | ["logs", "refs", "remotes" | "prefetch", ..] => {
             Role::Auxiliary
         }
+        // Only the index says which of them counts.
+        [leaf] if !is_folder && leaf.starts_with(SHARED_PREFIX) => Role::Auxiliary,
         ["ORIG_HEAD"] | ["info", "refs"] => Role::Auxiliary,
         _ => return None,
     })
@@ -127,8 +141,8 @@ mod tests {
 
     #[test]
     fn roles_in_repositories_and_submodules() {
-        let (sha1, sha256) =
-            (format!("objects/ab/{}", "c".repeat(38)), format!("objects/ab/{}", "c".repeat(62)));
+        let sha1 = format!("objects/ab/{}", "c".repeat(38));
+        let sha256 = format!("objects/ab/{}", "c".repeat(62));
         let branch = format!("refs/heads/{sha1}");
         let roles: [(Role, &[&str]); 5] = [
             (

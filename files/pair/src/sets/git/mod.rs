@@ -2,14 +2,20 @@
 //!
 //! - `layout`: which repository a name belongs to, and its role there
 //! - `digest`: the part of a file that reading the repository leaves alone
-//! - `index`: the same for git's index
+//! - `index`: the same for git's index; `split_index`: for one in two files
+//! - `packs`: which packs a repository should have
 
 mod digest;
 mod index;
 mod layout;
+mod packs;
+mod split_index;
 
 pub(crate) use self::digest::Format;
 pub use self::index::digest_index;
+pub(crate) use self::index::name_shared_index;
 pub(crate) use self::layout::{
-    Role, find_repository, is_hook, is_locked_by_git, is_object_store, locate, name_head, name_lock,
+    Role, find_git_folder, find_repository, is_hook, is_locked_by_git, is_object_store, is_shared_index,
+    locate, name_head, name_lock,
 };
+pub(crate) use self::packs::{is_pack_list, name_pack_files, name_pack_list, read_pack_list};
