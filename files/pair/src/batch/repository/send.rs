@@ -103,10 +103,10 @@ impl<S: Sides> Sender<'_, S> {
         is_last: bool,
     ) -> Changes<'s> {
         let head = self.plan.view.find_head().filter(|head| head.here.is_some()).map(|head| &head.name);
-        let writes_head = !known_bug::is_back(KnownBug::PruningUnannounced);
+        let announces = !known_bug::is_back(KnownBug::PruningUnannounced);
         let choose_file = |member: &Member| match (member.here, member.there) {
-            (Some(_), _) if !is_last && git::is_pack_list(&member.name) => Change::Keep,
-            (Some(_), _) if member.differs() || Some(&member.name) == head && writes_head => Change::Put,
+            (Some(_), _) if git::is_pack_list(&member.name) && !(is_last && announces) => Change::Keep,
+            (Some(_), _) if member.differs() || Some(&member.name) == head && announces => Change::Put,
             (None, Some(_)) => Change::Delete,
             _ => Change::Keep,
         };
