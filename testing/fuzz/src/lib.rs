@@ -83,7 +83,7 @@ pub mod webdav;
 pub type FuzzTarget = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [FuzzTarget; 45] = [
+pub const TARGETS: [FuzzTarget; 46] = [
     ("address", address::run),
     ("apply", apply::run),
     ("backup", backup::run),
