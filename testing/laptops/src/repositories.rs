@@ -1,5 +1,7 @@
 //! The scenario in which laptops and a mount work in one git repository. `history` has its invariants.
 
+use std::time::Duration;
+
 use crate::Violation;
 use crate::faults::Fault;
 use crate::run::{PROMPTLY, Run};
@@ -7,6 +9,7 @@ use crate::setup::LAPTOPS;
 use crate::users::{Command, GitUser};
 
 const ACTS: u32 = 60;
+const MAX_HEAD_START_MS: usize = 1000;
 const FAULTS: [Fault; 8] = [
     Fault::Kill,
     Fault::PowerCut,
@@ -49,11 +52,15 @@ pub(crate) fn share_repository(run: &mut Run) -> Result<(), Violation> {
 
 /// One laptop prunes a blob that all have, while another one commits it again. Chance seldom arranges that.
 fn race_for_blob(run: &mut Run, users: &mut [GitUser], [one, other]: [usize; 2]) -> Result<(), Violation> {
-    for command in [Command::Commit, Command::Commit, Command::Reset] {
+    // The first pack brings new folders, whose records would make one of the two transactions fail.
+    for command in [Command::Commit, Command::Repack, Command::Commit, Command::Reset] {
         users[one].run(&mut run.world(), command);
         run.come_to_rest(PROMPTLY, None)?;
     }
     users[one].run(&mut run.world(), Command::Repack);
+    // Either transaction may come first.
+    let head_start_ms = run.draw_below(MAX_HEAD_START_MS);
+    run.work_for(Duration::from_millis(head_start_ms as u64))?;
     users[other].run(&mut run.world(), Command::Commit);
     run.come_to_rest(PROMPTLY, None)
 }
