@@ -22,11 +22,13 @@ fn lost_objects_return() {
 
     let upstream = "git clone -q . ~/upstream; (cd ~/upstream; commit far)";
     let fetch = "git -c fetch.unpackLimit=1 fetch -q ~/upstream main:refs/remotes/origin/main";
-    for loss in
-        [format!("{upstream}; {fetch}; rm -rf .git/objects/??"), "git repack -dq; rm -f $(cat ~/old)".into()]
-    {
+    // Only the three loose objects go that the repack has put into its pack.
+    for (loss, packed) in [
+        (format!("{upstream}; {fetch}; rm -rf .git/objects/??"), 0),
+        ("git repack -dq; rm -f $(cat ~/old)".into(), 3),
+    ] {
         work(&anna, "code", &loss);
-        assert_eq!(anna.sync()["deleted_there"], 0, "{loss}");
+        assert_eq!(anna.sync()["deleted_there"], packed, "{loss}");
         assert_eq!(read_log(&anna, "code"), "one two");
     }
 
@@ -74,6 +76,77 @@ fn pruned_objects_go() {
     assert_eq!(list_objects(&anna), packed);
     // It has kept the one object that it could not give back.
     assert_eq!(list_objects(&ben).split_once('\n').unwrap().1, packed);
+}
+
+/// These commands write no pack list, so the indexes of the packs have to show that nothing is lost.
+#[test]
+fn packed_objects_go() {
+    let Some(hosts) = start_hosts() else { return };
+    let (_admin, anna, ben) = found(&hosts);
+    let maintain = "git maintenance run --quiet --task=loose-objects --task=incremental-repack";
+    work(
+        &anna,
+        "code",
+        &format!("{INIT}; commit one; git repack -dnq; commit two; {maintain}; commit three"),
+    );
+    anna.sync();
+    ben.sync();
+    for script in [format!("{maintain}; {maintain}; {maintain}"), "git repack -adnq".into()] {
+        let before = list_objects(&anna);
+        work(&anna, "code", &script);
+        let packed = list_objects(&anna);
+        assert!(before.lines().any(|file| file.ends_with(".pack") && !packed.contains(file)), "{script}");
+        assert_eq!([anna.sync()["fetched"].clone(), ben.sync()["stored"].clone()], [json!(0), json!(0)]);
+        assert_eq!([list_objects(&anna), list_objects(&ben)], [packed.as_str(); 2], "{script}");
+    }
+    assert_eq!(read_log(&ben, "code"), "one three two");
+}
+
+/// A purge that leaves the packs as they were looks like a loss. With the commit that the reference asks for, it reaches all laptops.
+#[test]
+fn a_purge_needs_a_new_pack() {
+    let Some(hosts) = start_hosts() else { return };
+    let (_admin, anna, ben) = found(&hosts);
+    let secret = work(
+        &anna,
+        "code",
+        &format!("{INIT}; commit one; git gc -q; commit secret; git rev-parse HEAD:secret"),
+    );
+    let has_secret = |laptop: &Laptop<'_>| {
+        work(laptop, "code", "git cat-file --batch-all-objects --batch-check").contains(secret.trim())
+    };
+    anna.sync();
+    ben.sync();
+    work(
+        &anna,
+        "code",
+        "git reset -q --hard HEAD^; git reflog expire --expire=now --all; git gc -q --prune=now",
+    );
+    anna.sync();
+    assert!(has_secret(&anna));
+
+    work(&anna, "code", "git commit -q --allow-empty -m purge; git gc -q --prune=now");
+    anna.sync();
+    ben.sync();
+    assert_eq!([has_secret(&anna), has_secret(&ben)], [false; 2]);
+}
+
+/// A commit on either side replaces a state that has only lost a part, without a conflict.
+#[test]
+fn a_commit_restores_a_lost_part() {
+    let Some(hosts) = start_hosts() else { return };
+    let (_admin, anna, ben) = found(&hosts);
+    work(&anna, "code", &format!("{INIT}; commit one"));
+    anna.sync();
+    ben.sync();
+
+    anna.sh("gossamer rm -r --yes family/docs/code/.git/logs/").ok();
+    work(&anna, "code", "commit two");
+    anna.sync();
+    work(&ben, "code", "rm -r .git/logs");
+    ben.sync();
+    assert_eq!(work(&ben, "code", "git log --walk-reflogs --format=%s"), "two\none\n");
+    assert_eq!(anna.tree(), ben.tree());
 }
 
 /// What an interrupted `rm -rf .git` leaves is listed, on either side. A new repository in its place is sent.

@@ -4,6 +4,7 @@ use gossamer_testbed::{Need, lacks};
 use serde_json::Value;
 
 use super::laptop::{Laptop, found};
+use crate::cluster::wait;
 use crate::hosts::Hosts;
 
 /// Syncs, and notes the exit code.
@@ -115,6 +116,42 @@ fn a_transaction_in_a_mount_holds_the_upload() {
         assert_eq!([read_rows(&anna, file), read_rows(&anna, &copy)], ["1,3", "1,2"], "{mode}");
         anna.sh(&format!("rm 'docs/{copy}'; gossamer pair docs")).ok();
     }
+}
+
+/// The laptop sleeps during its upload, and loses its lease to a mount that begins a transaction.
+#[test]
+fn an_upload_ends_with_its_lease() {
+    if lacks(&[Need::Program("sqlite3"), Need::Fuse]) {
+        return;
+    }
+    let Some(hosts) = Hosts::on_loopback(3) else { return };
+    let (_admin, anna, _ben) = found(&hosts);
+    anna.sh("mkdir -p docs mnt").ok();
+    run_sql(&anna, "books.db", &["create table t(x); insert into t values (1)"]);
+    anna.sync();
+    run_sql(
+        &anna,
+        "books.db",
+        &["create table filler as select randomblob(6000000); insert into t values (2)"],
+    );
+
+    let upload = anna.spawn("upload", "gossamer pair docs --limit-rate 1MiB");
+    wait("the lease", || anna.sh("gossamer mounts").ok().text().find("gossamer pair"));
+    upload.pause().unwrap();
+    let hold = ".system touch begun; for turn in $(seq 600); do [ -e ended ] || sleep 0.1; done";
+    let work = format!(
+        "sqlite3 -bail mnt/books.db '.timeout 30000' 'begin; insert into t values (3)' '{hold}' commit"
+    );
+    anna.spawn("mount", &format!("gossamer mount family/docs/ mnt -- {work}"));
+    wait("the transaction", || anna.home().join("begun").exists().then_some(()));
+    upload.resume().unwrap();
+    anna.await_end("upload");
+    anna.sh("touch ended").ok();
+    anna.await_end("mount");
+
+    anna.pair("").exit(4);
+    let copy = anna.status()["conflicts"][0].as_str().unwrap().to_owned();
+    assert_eq!([read_rows(&anna, "books.db"), read_rows(&anna, &copy)], ["1,3", "1,2"]);
 }
 
 /// A mount or a laptop with 0.4.0 stores a log, and then the newer database before it deletes that log. Neither a laptop nor undo puts

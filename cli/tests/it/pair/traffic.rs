@@ -73,8 +73,12 @@ fn a_commit_with_a_split_index_costs_little() {
         ("0 many one".into(), String::new())
     );
 
+    // As an editor does, git keeps reading, and so touches the shared index.
     work(&ben, "code", "git rm -q --cached one; git update-index --split-index");
-    ben.sync();
-    anna.sync();
+    for laptop in [&ben, &anna] {
+        let poll = "for turn in $(seq 300); do [ ! -e ~/synced ] || break; git ls-files one; sleep 0.3; done";
+        let sync = "code=0; gossamer pair ~/docs || code=$?; touch ~/synced; wait; exit $code";
+        work(laptop, "code", &format!("({poll}) & {sync}"));
+    }
     assert_eq!(work(&anna, "code", "git diff --cached --name-status"), "D\tone\n");
 }

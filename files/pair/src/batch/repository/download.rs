@@ -13,7 +13,7 @@ use crate::{Download, Duplicate, Folder, FolderError, Found, Hash, Name, Record,
 const MAX_FETCH_FILES: usize = 64;
 const SMALL_BYTES: u64 = 64 << 10;
 /// A larger file is not held in memory, and counts byte by byte. An index has this size with two million files.
-const MAX_DIGESTED_BYTES: u64 = 256 << 20;
+pub(super) const MAX_DIGESTED_BYTES: u64 = 256 << 20;
 /// A larger one counts as empty. This is enough for 10,000 packs.
 const MAX_PACK_LIST_BYTES: u64 = 1 << 20;
 

@@ -1,11 +1,13 @@
 //! Carries out the jobs of git repositories (ADR 140). Each one checks the disk by a scan, and the store by a transaction.
 //!
 //! - `scan`: lists a repository on the disk; `download`: fetches files of the state, and reads digests and pack lists
+//! - `packs`: looks for missing objects in the indexes of packs
 //! - `send`: changes the store; `receive`: changes the disk, under the `locks` of git; `copy`: makes a conflict copy
 
 mod copy;
 mod download;
 mod locks;
+mod packs;
 mod receive;
 mod scan;
 mod send;
@@ -13,6 +15,7 @@ mod send;
 use self::copy::Copier;
 use self::download::Downloads;
 use self::locks::Locks;
+use self::packs::PackSearcher;
 use self::receive::Receiver;
 use self::scan::Scanner;
 use self::send::Sender;
@@ -66,6 +69,7 @@ pub(crate) async fn run_job<S: Sides>(guard: Guard<'_, S>, Job { repository, wor
         Work::ReadPackLists(lists, side) => {
             Box::pin(Downloads::new(guard).read_pack_lists(&lists, side)).await
         }
+        Work::SearchPacks(searches) => Box::pin(PackSearcher { guard }.search_all(searches)).await,
         Work::Scan(known) => Box::pin(Scanner { guard }.begin(&repository, &known)).await,
         Work::Probe => Box::pin(probe_transactions(guard, &repository)).await,
         Work::Act(plan) => Box::pin(carry_out(guard, &log, &plan)).await,

@@ -40,9 +40,8 @@ impl Comparison<'_> {
     pub(super) fn decide(&self, tree: &Tree, presence: Presence) -> Result<Option<Verdict>, Incomplete> {
         let View { files, objects, folders, .. } = self.view;
         let is_interrupted = !self.notes.journal.is_empty();
-        if presence.in_base && !is_interrupted {
-            self.check_complete(tree, presence)?;
-        }
+        let damaged =
+            if presence.in_base && !is_interrupted { self.check_complete(tree, presence)? } else { None };
         let lacks_head = |side| Incomplete(side, git::name_head(self.view.repository.as_str()));
         let has_files_here = files.iter().any(|member| member.here.is_some());
         let has_files_there = files.iter().any(|member| member.there.is_some());
@@ -60,6 +59,8 @@ impl Comparison<'_> {
         };
         Ok(Some(match (presence.here, presence.there) {
             (true, true) if self.is_restored_there(tree) => Verdict::Send,
+            (true, true) if damaged == Some(Side::Here) => Verdict::Receive,
+            (true, true) if damaged == Some(Side::There) => Verdict::Send,
             (true, true) if is_changed_there || self.is_restored_here(tree) => receive,
             (true, true) if is_changed_here => Verdict::Send,
             (true, true) if is_interrupted => Verdict::Receive,
@@ -100,33 +101,49 @@ impl Comparison<'_> {
         }))
     }
 
-    fn check_complete(&self, tree: &Tree, presence: Presence) -> Result<(), Incomplete> {
-        for (side, is_present) in [(Side::Here, presence.here), (Side::There, presence.there)] {
+    /// Returns a side that has lost a part and done nothing else, if the other side has a new state to replace it with.
+    fn check_complete(&self, tree: &Tree, presence: Presence) -> Result<Option<Side>, Incomplete> {
+        let mut damaged = None;
+        for (side, other, is_present) in
+            [(Side::Here, Side::There, presence.here), (Side::There, Side::Here, presence.there)]
+        {
             if is_present && let Some(name) = find_lost_part(tree, self.view, side, self.find_activity(side))
             {
-                return Err(Incomplete(side, name));
+                let is_replaced = presence.here
+                    && presence.there
+                    && self.list_written(side).next().is_none()
+                    && self.find_activity(other) == Activity::Written
+                    && (side == Side::Here || !self.is_restored_here(tree));
+                if !is_replaced {
+                    return Err(Incomplete(side, name));
+                }
+                damaged = Some(side);
             }
         }
-        Ok(())
+        Ok(damaged)
     }
 
     fn find_activity(&self, side: Side) -> Activity {
-        let is_written = |member: &Member| {
+        let is_written = self.list_written(side).any(|member| git::is_locked_by_git(&member.name));
+        if is_written { Activity::Written } else { Activity::AtMostDeleted }
+    }
+
+    /// The files that this side has changed, and not deleted.
+    fn list_written(&self, side: Side) -> impl Iterator<Item = &Member> {
+        self.list_counted().filter(move |member| {
             let is_changed = match side {
                 Side::Here => self.is_changed_here(member),
                 Side::There => self.is_changed_there(member),
             };
-            is_changed && member.hash_on(side).is_some() && git::is_locked_by_git(&member.name)
-        };
-        if self.list_counted().any(is_written) { Activity::Written } else { Activity::AtMostDeleted }
+            is_changed && member.hash_on(side).is_some()
+        })
     }
 
     /// The contents whose digests have to be read before [`Comparison::decide`]. That of the disk is read at once, while it is there.
     pub(super) fn list_undigested(&self) -> Vec<(Member, Side)> {
         let lacks = |hash: Option<Hash>| hash.is_some_and(|hash| !self.notes.digests.contains_key(&hash));
         let has_format = |member: &&Member| Format::of(&member.name).is_some();
-        let is_decided_there =
-            self.list_counted().any(|member| !has_format(&member) && self.is_changed_there(member));
+        let is_decided_there = self.list_written(Side::There).any(|member| !has_format(&member));
         let mut undigested = Vec::new();
         for member in self.view.files.iter().filter(has_format) {
             let matters_there = !is_decided_there || member.hash_there() == member.hash_in_base();

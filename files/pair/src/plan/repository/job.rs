@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use super::compare::Verdict;
-use super::pruning::PackLists;
+use super::pruning::{PackLists, PackSearch};
 use super::view::{Member, View};
 use crate::base::Notes;
 use crate::plan::row::Here;
@@ -23,6 +23,8 @@ pub(crate) enum Work {
     Digest(Vec<(Member, Side)>),
     /// Read these pack lists.
     ReadPackLists(Vec<Member>, Side),
+    /// Read the indexes of packs.
+    SearchPacks(Vec<PackSearch>),
     /// Ask whether the cluster has transactions. Without them, the objects would be stored in vain.
     Probe,
     /// List the repository on the disk.
@@ -51,6 +53,8 @@ pub(crate) enum Ending {
     /// With the hash and the digest of each content.
     Digested(Vec<(Hash, Hash)>),
     ReadPackLists(PackLists),
+    /// With the missing files that are packed.
+    SearchedPacks(Vec<PackSearch>, BTreeSet<Name>),
     /// The cluster has transactions.
     Probed,
     Scanned(Scan),
@@ -117,10 +121,11 @@ impl Scan {
     }
 }
 
-/// Git sets the times of objects without changing them.
+/// Git sets the times of objects and shared indexes without changing them.
 fn is_unchanged(name: &Name, old: &Found, new: &Found) -> bool {
-    match (old, new, git::locate(name)) {
-        (Found::File(old), Found::File(new), Some((_, Role::Object))) => old.stamp.size == new.stamp.size,
+    let is_immutable = || matches!(git::locate(name), Some((_, Role::Object))) || git::is_shared_index(name);
+    match (old, new) {
+        (Found::File(old), Found::File(new)) if is_immutable() => old.stamp.size == new.stamp.size,
         _ => old == new,
     }
 }

@@ -24,7 +24,7 @@ use std::time::Duration;
 
 pub(crate) use self::compare::Verdict;
 pub(crate) use self::job::{Ending, Job, KnownFolders, Plan, Scan, Work};
-pub(crate) use self::pruning::PackLists;
+pub(crate) use self::pruning::{PackLists, PackSearch};
 use self::schedule::Schedule;
 use self::steps::Presence;
 pub(super) use self::steps::{adapt_step, is_deleted_by_job};

@@ -12,7 +12,7 @@ use std::time::Duration;
 use super::accidents::{hold_removal, mark_if_kept};
 use super::compare::{Comparison, Incomplete, Verdict};
 use super::job::{KnownFolders, Plan, Scan, Work};
-use super::pruning::{MissingObjects, PackLists};
+use super::pruning::{MissingObjects, PackLists, Packed};
 use super::quiet::{QUIET, Quiet};
 use super::steps::Presence;
 use super::view::{Member, View, is_unknown_here};
@@ -62,6 +62,7 @@ pub(super) struct Progress {
     pub(super) scan: Option<Scan>,
     /// Those that were read last.
     pub(super) pack_lists: PackLists,
+    pub(super) packed: Packed,
     /// The version of our last transaction. The rows are complete up to it, even if the feed is behind.
     pub(super) written: u64,
     /// The cluster has answered a transaction in this session.
@@ -237,11 +238,22 @@ impl Progress {
     /// Has the objects copied back that a side has lost. `None` if there are none.
     fn restore_lost_objects(&self, view: &View, verdict: Verdict, context: &mut Context<'_>) -> Option<Next> {
         let missing = self.find_missing_objects(view, verdict)?;
-        if missing.are_pruned(context.tree, &self.pack_lists) {
+        let mut searches = missing.list_unexplained(context.tree, &self.pack_lists);
+        if context.is_preview {
+            searches.iter_mut().for_each(|search| search.stored.clear());
+        }
+        let is_answered = searches == self.packed.searches;
+        if !is_answered && searches.iter().any(|search| !search.kept.is_empty()) {
+            return Some(Next::Start(Work::SearchPacks(searches)));
+        }
+        let files = searches.iter().flat_map(|search| &search.missing).map(|(name, _)| name);
+        let lost: Vec<&Name> =
+            files.filter(|name| !is_answered || !self.packed.files.contains(*name)).collect();
+        if lost.is_empty() {
             return None;
         }
         if missing.side == Side::Here {
-            view.objects.pruned_here.iter().for_each(|(name, _)| context.tree.set_base(name, None));
+            lost.iter().for_each(|name| context.tree.set_base(name, None));
             return Some(Next::Yield);
         }
         // Another laptop sends its pack list with the last of its deletions.
@@ -273,7 +285,8 @@ impl Progress {
         }
         let racy = || {
             let here = view.files.iter().filter_map(|member| Some((&member.name, member.here?)));
-            here.filter(|(_, (_, content))| content.is_racy)
+            // Each read of a split index touches its shared index, whose name is its checksum.
+            here.filter(|(name, (_, content))| content.is_racy && !git::is_shared_index(name))
         };
         let is_young =
             racy().any(|(_, (file, content))| Content::read(content.hash, file, context.wall_clock).is_racy);

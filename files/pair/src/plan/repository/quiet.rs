@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::view::View;
+use crate::sets::git;
 
 /// A side is at rest when it has not changed for this long. Commands such as `git rebase` hold no lock between their steps.
 pub(super) const QUIET: Duration = Duration::from_secs(2);
@@ -49,8 +50,10 @@ impl Quiet {
         let lost_there = known().filter(|member| member.there.is_none()).count();
         self.lost_here.note(lost_here + view.objects.pruned_here.len(), now);
         let former = self.state_there.value;
+        // Each read of a split index touches its shared index.
+        let written = view.files.iter().filter(|member| !git::is_shared_index(&member.name));
         let state = StoredState {
-            last_version: view.find_last_version(),
+            last_version: written.filter_map(|member| Some(member.there?.version)).max().unwrap_or(0),
             lost_names: lost_there + view.objects.pruned_there.len(),
         };
         let is_written = state.last_version != former.last_version;

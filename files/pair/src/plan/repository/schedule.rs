@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::job::{Ending, Work};
 use super::progress::{Next, Progress, SHORT_PAUSE, check_removal};
+use super::pruning::Packed;
 use super::steps::Presence;
 use super::{Context, Phase, is_settled};
 use crate::plan::task::StepError;
@@ -151,6 +152,10 @@ impl Schedule {
             }
             Ending::ReadPackLists(lists) => {
                 progress.pack_lists = lists;
+                self.is_dirty = true;
+            }
+            Ending::SearchedPacks(searches, files) => {
+                progress.packed = Packed { searches, files };
                 self.is_dirty = true;
             }
             Ending::Scanned(scan) => {

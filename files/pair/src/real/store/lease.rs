@@ -5,6 +5,10 @@
 //!
 //! # Invariants
 //! - The lease is held from before the upload until the store has answered it.
+//! - An upload is committed only if its session is confirmed once the content is stored.
+//!
+//! # What it does not guarantee
+//! - That the session still exists when the commit arrives. The put does not name it.
 
 use std::fs::File;
 use std::io::Read;
@@ -13,8 +17,9 @@ use std::time::Duration;
 
 use gossamer_client::mount::{Lease, MountError, Session, Volume};
 use gossamer_client::sqlite::{self, Header};
+use gossamer_client::{BoxFuture, Bytes, Source, SourceError};
 use tokio::sync::SemaphorePermit;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::Link;
 use crate::{Name, StoreError};
@@ -24,6 +29,8 @@ pub(super) const MAX_LEASES: usize = 4;
 /// A mount gives up a lease that it does not use within this time.
 const ACQUIRE_TIMEOUT: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// How long a finished upload waits for a renewal of its session.
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The lease of a stored database.
 pub(super) struct DatabaseLease<'a> {
@@ -56,6 +63,45 @@ impl<'a> DatabaseLease<'a> {
 
     pub(super) async fn release(self) {
         end_session(&self.session).await;
+    }
+}
+
+/// Content that counts as changed when its lease is lost, as after the laptop has slept.
+pub(super) struct Leased<S> {
+    source: S,
+    session: Option<Session>,
+}
+
+impl<S> Leased<S> {
+    pub(super) fn new(source: S, lease: Option<&DatabaseLease<'_>>) -> Self {
+        Leased { source, session: lease.map(|lease| lease.session.clone()) }
+    }
+}
+
+impl<S: Source> Source for Leased<S> {
+    fn length(&self) -> Option<u64> {
+        self.source.length()
+    }
+
+    fn next(&mut self) -> BoxFuture<'_, Result<Bytes, SourceError>> {
+        self.source.next()
+    }
+
+    fn again(&mut self, offset: u64, length: usize) -> BoxFuture<'_, Result<Bytes, SourceError>> {
+        self.source.again(offset, length)
+    }
+
+    fn check(&mut self) -> BoxFuture<'_, Result<(), SourceError>> {
+        let session = self.session.clone();
+        let unchanged = self.source.check();
+        Box::pin(async move {
+            unchanged.await?;
+            let Some(session) = session else { return Ok(()) };
+            match timeout(CONFIRM_TIMEOUT, session.confirmed()).await {
+                Ok(Ok(())) => Ok(()),
+                Ok(Err(_)) | Err(_) => Err(SourceError::Changed("its lease was lost")),
+            }
+        })
     }
 }
 

@@ -24,7 +24,7 @@ use gossamer_world::World;
 use tokio::sync::Semaphore;
 
 use self::feed::ClusterFeed;
-use self::lease::{DatabaseLease, MAX_LEASES};
+use self::lease::{DatabaseLease, Leased, MAX_LEASES};
 use self::links::Symlinks;
 use self::records::Records;
 use self::refusals::Refusals;
@@ -198,6 +198,7 @@ impl Store for ClusterStore {
             }
             _ => None,
         };
+        let source = Leased::new(source, lease.as_ref());
         let options = PutOptions { condition: Some(condition), attributes: Some(attributes) };
         let stored = if replaces_link {
             Box::pin(links.put_with_mode(&full, source, options, REGULAR | mode.bits())).await

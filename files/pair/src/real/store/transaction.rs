@@ -13,7 +13,11 @@ use gossamer_sync::rule::{self, describe_within_mode};
 
 use super::upload::StampedFile;
 use super::{Link, read_mode};
+use crate::sets::git;
 use crate::{Condition, FolderError, Hash, Name, Part, StoreError, Transacted, Upload};
+
+/// A larger one is not held in memory.
+const MAX_SHARED_INDEX_BYTES: u64 = 256 << 20;
 
 type File = Option<PathBuf>;
 
@@ -56,9 +60,13 @@ impl<'a> Request<'a> {
                 let options = PutOptions { condition: Some(condition), attributes: Some(attributes) };
                 let upload =
                     rule::Upload { name: &link.complete(&name), options, mode: read_mode(file.as_deref()) };
-                // A source keeps its file open, and a new repository may have thousands of small ones.
-                if stamp.size <= INLINE_BYTES as u64 {
-                    self.add_put(upload, BytesSource::new(self.read_small(file, hash).await?)).await?;
+                // A source keeps its file open, and a new repository may have thousands of small ones. A shared index gets a new stamp
+                // whenever git reads it.
+                let max_bytes =
+                    if git::is_shared_index(&name) { MAX_SHARED_INDEX_BYTES } else { INLINE_BYTES as u64 };
+                if stamp.size <= max_bytes {
+                    self.add_put(upload, BytesSource::new(self.read_whole(file, stamp.size, hash).await?))
+                        .await?;
                 } else {
                     self.add_put(upload, StampedFile::open(&link.world, file, stamp).await?).await?;
                 }
@@ -100,11 +108,11 @@ impl<'a> Request<'a> {
         Ok(())
     }
 
-    async fn read_small(&self, file: File, hash: Hash) -> Result<Bytes, StoreError> {
+    async fn read_whole(&self, file: File, size: u64, hash: Hash) -> Result<Bytes, StoreError> {
         let read = move || {
             let mut content = Vec::new();
             let file = std::fs::File::open(file.ok_or(io::ErrorKind::NotFound)?)?;
-            file.take(INLINE_BYTES as u64 + 1).read_to_end(&mut content).map(|_| content)
+            file.take(size + 1).read_to_end(&mut content).map(|_| content)
         };
         match self.link.world.blocking.run(read).await.map_err(FolderError::from) {
             Ok(content) if Hash::of(&content) == hash => Ok(content.into()),
