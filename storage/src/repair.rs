@@ -2,7 +2,7 @@
 //! chosen by that count.
 //!
 //! Large chunks are stored in the order of their files, because a hard disk would otherwise seek for each of them at every read. A node
-//! that has to store a piece fetches the chunk, and cuts that.
+//! that has to store a piece copies it if its position has moved. Otherwise it fetches the chunk, and cuts that.
 //!
 //! # Layout
 //! - [`order`]: the orders in which missing chunks are listed; [`backlog`]: which chunks go by which order
@@ -28,9 +28,10 @@ use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use gossamer_records::hash::Hash;
-#[cfg(doc)]
 use gossamer_records::limits::PART_CHUNKS;
+use gossamer_records::placement::PieceId;
 use gossamer_world::World;
+use gossamer_world::network::BoxFuture;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -41,6 +42,7 @@ use self::pace::Pace;
 use self::sequence::{Sequence, Turn};
 use super::catalogue::Catalogue;
 use super::extents::{ChunkError, Chunks, Pieces, Purpose, expand};
+use super::parity::Piece;
 
 /// Number of groups fetched concurrently: while one is being transferred, others are checked, written and synced. They take
 /// at most 48 MiB of memory.
@@ -51,7 +53,12 @@ const BACK_OFF: (Duration, Duration) = (Duration::from_millis(200), Duration::fr
 /// Where missing chunks come from: the other nodes, or a fake in tests.
 pub trait Source: Send + Sync + 'static {
     /// Returns those of `hashes` that another node had. Their hashes have been checked.
-    fn fetch(&self, hashes: Vec<Hash>) -> gossamer_world::network::BoxFuture<'_, Vec<(Hash, Bytes)>>;
+    fn fetch(&self, hashes: Vec<Hash>) -> BoxFuture<'_, Vec<(Hash, Bytes)>>;
+
+    /// Returns those of at most [`PART_CHUNKS`] pieces that another node had. Their checksums have been compared.
+    fn copy_pieces(&self, _wanted: Vec<(Hash, PieceId)>) -> BoxFuture<'_, BTreeMap<Hash, Piece>> {
+        Box::pin(async { BTreeMap::new() })
+    }
 }
 
 /// Fetches missing chunks until shutdown. Wakes at once when a chunk becomes missing.
@@ -169,31 +176,43 @@ impl Repair {
             self.backlog.leave_out_ordered(&mut group);
         }
         let began = Instant::now();
-        let mut fetched = self.request(group).await?;
+        let hashes = group.into_iter().map(|(hash, _)| hash).collect();
+        let hashes = self.blocking(|chunks| chunks.index.bulk_room().worth_fetching(hashes)).await?;
+        let copied = if turn.is_some() { self.copy_moved(&hashes).await? } else { BTreeMap::new() };
+        let mut fetched =
+            self.request(hashes.iter().copied().filter(|hash| !copied.contains_key(hash)).collect()).await;
         match &mut turn {
             Some(turn) => turn.wait(began.elapsed()).await,
             None => self.backlog.leave_to_walk(&mut fetched),
         }
-        if fetched.is_empty() {
+        if fetched.is_empty() && copied.is_empty() {
             return Ok(0);
         }
-        let stored = self.blocking(move |chunks| store(chunks, fetched)).await?;
+        let stored = self.blocking(move |chunks| store(chunks, hashes, fetched, copied)).await?;
         drop(turn);
         self.settle(stored).await
     }
 
-    /// Returns those chunks of a group that the node has room for and another node has sent, in the order of the group.
-    async fn request(&self, group: MissingChunks) -> Result<Vec<(Hash, Bytes)>, ChunkError> {
-        let hashes = group.into_iter().map(|(hash, _)| hash).collect();
-        let hashes = self.blocking(|chunks| chunks.index.bulk_room().worth_fetching(hashes)).await?;
+    /// Returns those wanted pieces of the chunks that their former assignees still have.
+    async fn copy_moved(&self, hashes: &[Hash]) -> Result<BTreeMap<Hash, Piece>, ChunkError> {
+        if hashes.len() > PART_CHUNKS || !self.chunks.index.has_parity() {
+            return Ok(BTreeMap::new());
+        }
+        let hashes = hashes.to_vec();
+        let wanted = self.blocking(move |chunks| list_moved(chunks, hashes)).await?;
+        Ok(if wanted.is_empty() { BTreeMap::new() } else { self.source.copy_pieces(wanted).await })
+    }
+
+    /// Returns those of the chunks that another node has sent, in their order.
+    async fn request(&self, hashes: Vec<Hash>) -> Vec<(Hash, Bytes)> {
         if hashes.is_empty() {
-            return Ok(Vec::new());
+            return Vec::new();
         }
         let began = Instant::now();
         let mut fetched: BTreeMap<Hash, Bytes> =
             self.source.fetch(hashes.clone()).await.into_iter().collect();
         self.pace.note(fetched.values().map(Bytes::len).sum(), began.elapsed());
-        Ok(hashes.iter().filter_map(|hash| fetched.remove_entry(hash)).collect())
+        hashes.iter().filter_map(|hash| fetched.remove_entry(hash)).collect()
     }
 
     async fn settle(&self, held: Vec<Hash>) -> Result<usize, ChunkError> {
@@ -215,18 +234,41 @@ impl Repair {
     }
 }
 
-/// Stores each chunk in its wanted form, and returns their hashes.
-fn store(chunks: &Chunks, fetched: Vec<(Hash, Bytes)>) -> Result<Vec<Hash>, ChunkError> {
-    let hashes = fetched.iter().map(|(hash, _)| *hash).collect();
-    let mut whole = Vec::new();
-    for (hash, data) in fetched {
-        match chunks.index.wanted_piece(&hash)? {
-            Some(id) => {
-                Pieces(chunks).cut(hash, &data, id, Purpose::Repair)?;
-                chunks.index.health().fetched(data.len().div_ceil(id.data_pieces()) as u64);
-            }
-            None => whole.push((hash, data)),
+/// Returns the wanted pieces of those chunks that are only moving. After a change of K, no node has them yet.
+fn list_moved(chunks: &Chunks, hashes: Vec<Hash>) -> Result<Vec<(Hash, PieceId)>, ChunkError> {
+    let mut moved = Vec::new();
+    for hash in hashes {
+        if let Some(id) = chunks.index.wanted_piece(&hash)?
+            && chunks.index.is_moving(&hash)?
+            && Pieces(chunks).forms(&hash)?.iter().all(|form| form.data_pieces() == id.data_pieces())
+        {
+            moved.push((hash, id));
         }
+    }
+    Ok(moved)
+}
+
+/// Stores what has arrived in the wanted forms, and in the order of `hashes`. Returns the hashes of those chunks.
+fn store(
+    chunks: &Chunks,
+    mut hashes: Vec<Hash>,
+    fetched: Vec<(Hash, Bytes)>,
+    copied: BTreeMap<Hash, Piece>,
+) -> Result<Vec<Hash>, ChunkError> {
+    let fetched: BTreeMap<Hash, Bytes> = fetched.into_iter().collect();
+    hashes.retain(|hash| fetched.contains_key(hash) || copied.contains_key(hash));
+    let mut whole = Vec::new();
+    for hash in &hashes {
+        let piece = match (fetched.get(hash), chunks.index.wanted_piece(hash)?) {
+            (Some(data), Some(id)) => Piece::cut(hash, data, id),
+            (Some(data), None) => {
+                whole.push((*hash, data.clone()));
+                continue;
+            }
+            (None, _) => copied[hash].clone(),
+        };
+        Pieces(chunks).put(*hash, &piece, Purpose::Repair)?;
+        chunks.index.health().fetched(piece.body().len() as u64);
     }
     chunks.put_fetched(&whole)?;
     whole.iter().for_each(|(_, data)| chunks.index.health().fetched(data.len() as u64));

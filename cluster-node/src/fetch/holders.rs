@@ -13,7 +13,7 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{CONNECT, HAVE_HASHES, PART_CHUNKS};
-use gossamer_proto::placement::Shard;
+use gossamer_proto::placement::{PieceId, Shard};
 use gossamer_proto::transport::channel::Channels;
 use gossamer_proto::v1::Serving;
 use gossamer_world::Blocking;
@@ -21,12 +21,13 @@ use gossamer_world::network::BoxFuture;
 use parking_lot::Mutex;
 use tokio::time::timeout;
 
-use super::forms::{Assembler, InFlight, Ports, Reach, pin_readable};
+use super::forms::{Assembler, InFlight, Ports, Reach, copy_pieces, pin_readable};
 use super::holder::{FetchError, Keeping, Offer, fetch, offer};
 use super::nodes::turns::Turns;
 use crate::net::peers::Peers;
 use crate::storage::catalogue::Catalogue;
 use crate::storage::extents::Chunks;
+use crate::storage::parity::Piece;
 use crate::storage::repair::Source;
 
 /// How long a reader waits for the ticket of one node. It can do without.
@@ -139,6 +140,11 @@ impl Holders {
             unfound.remove(hash);
         }
         found
+    }
+
+    /// Returns those of at most [`PART_CHUNKS`] pieces that another node has.
+    pub(super) async fn copy_pieces(&self, wanted: &[(Hash, PieceId)]) -> BTreeMap<Hash, Piece> {
+        copy_pieces(&self.assembler, &self.list_others(), wanted).await
     }
 
     async fn fetch_whole(&self, hashes: &[Hash]) -> Vec<(Hash, Bytes)> {

@@ -2,12 +2,13 @@
 
 pub(super) mod turns;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use gossamer_proto::hash::Hash;
+use gossamer_proto::placement::PieceId;
 use gossamer_world::network::BoxFuture;
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -15,6 +16,7 @@ use tokio::time::Instant;
 use super::Holders;
 use super::holder::{FetchError, FetchOutcome, fetch};
 use crate::context::NodeContext;
+use crate::storage::parity::Piece;
 use crate::storage::repair::Source;
 use turns::Turns;
 
@@ -74,6 +76,10 @@ impl RepairSource {
 }
 
 impl Source for RepairSource {
+    fn copy_pieces(&self, wanted: Vec<(Hash, PieceId)>) -> BoxFuture<'_, BTreeMap<Hash, Piece>> {
+        Box::pin(async move { self.node.holders.copy_pieces(&wanted).await })
+    }
+
     fn fetch(&self, hashes: Vec<Hash>) -> BoxFuture<'_, Vec<(Hash, Bytes)>> {
         Box::pin(async move {
             let parent = self.node.tree.upstream();

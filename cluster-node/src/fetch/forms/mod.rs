@@ -4,11 +4,12 @@
 //! # Layout
 //! - this file: runs the requests of one fetch; `search`: what to ask of whom for one chunk
 //! - `ports`: the data ports of the other nodes, and which are silent; `pin`: finds and protects forms without reading them
-//! - `in_flight`: chunks of uploads whose pieces have not all arrived
+//! - `in_flight`: chunks of uploads whose pieces have not all arrived; `copy`: gets single pieces for repair
 //!
 //! # Invariants
 //! - A chunk is returned only if it matches its hash. The holder of a wrong piece is told.
 
+mod copy;
 mod in_flight;
 mod pin;
 mod ports;
@@ -28,6 +29,7 @@ use gossamer_world::Blocking;
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
+pub(super) use self::copy::copy_pieces;
 pub(crate) use self::in_flight::{Flight, InFlight};
 pub(crate) use self::pin::Reach;
 pub(super) use self::pin::pin_readable;

@@ -88,6 +88,13 @@ impl Ports {
         Some(self.offer(node, request).await?.1)
     }
 
+    /// Returns the forms that a node has of these chunks.
+    pub(super) async fn list_forms(&self, node: u64, hashes: &[Hash]) -> Option<Vec<Forms>> {
+        Some(
+            self.offer(node, OfferRequest { hashes: Hash::join(hashes), ..OfferRequest::default() }).await?.1,
+        )
+    }
+
     /// Asks for forms and for a ticket, and notes whether the node answers.
     async fn offer(&self, node: u64, request: OfferRequest) -> Option<(Arc<Access>, Vec<Forms>)> {
         let ask = async {
