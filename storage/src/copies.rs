@@ -296,7 +296,7 @@ fn are_enough(placement: &Placement, quorum: &Quorum<'_>, nodes: &[u64], hash: &
     if !placement.has_parity() {
         return quorum.lacking(nodes) == 0;
     }
-    let mut stripe = Stripe::new(quorum);
+    let mut stripe = Stripe::new(placement, quorum);
     placement.forms_of(Shard::of(hash)).for_each(|(node, form)| stripe.add(node, form));
     stripe.survives_loss()
 }

@@ -259,15 +259,23 @@ fn store(
     hashes.retain(|hash| fetched.contains_key(hash) || copied.contains_key(hash));
     let mut whole = Vec::new();
     for hash in &hashes {
+        // A former piece can go only after this, so a full disk has to lend its reserve.
+        let is_replacing = chunks.index.may_have_pieces() && !Pieces(chunks).forms(hash)?.is_empty();
+        let purpose = if is_replacing { Purpose::Replace } else { Purpose::Repair };
         let piece = match (fetched.get(hash), chunks.index.wanted_piece(hash)?) {
             (Some(data), Some(id)) => Piece::cut(hash, data, id),
+            (Some(data), None) if is_replacing => {
+                chunks.put(*hash, data, purpose)?;
+                chunks.index.health().fetched(data.len() as u64);
+                continue;
+            }
             (Some(data), None) => {
                 whole.push((*hash, data.clone()));
                 continue;
             }
             (None, _) => copied[hash].clone(),
         };
-        Pieces(chunks).put(*hash, &piece, Purpose::Repair)?;
+        Pieces(chunks).put(*hash, &piece, purpose)?;
         chunks.index.health().fetched(piece.body().len() as u64);
     }
     chunks.put_fetched(&whole)?;

@@ -47,7 +47,7 @@ pub(super) async fn answer(port: &Port, grant: Grant, hashes: Vec<Hash>) -> Resu
 pub(crate) struct Held {
     asked: Vec<Hash>,
     here: BTreeSet<Hash>,
-    /// Named, and assigned to other nodes. That does not prove that they have them.
+    /// Named and assigned to other nodes, or cut under a former placement. That does not prove that they have them.
     elsewhere: Vec<Hash>,
     /// Not named, but their assignees may have pieces of them from an upload.
     scattered: Vec<Hash>,
@@ -71,7 +71,7 @@ impl Held {
             if !held.here.remove(&missing) {
                 continue;
             }
-            if chunks.index.is_elsewhere(&missing)? {
+            if chunks.index.is_elsewhere(&missing)? || Pieces(chunks).has_former_piece(&missing)? {
                 held.elsewhere.push(missing);
             } else if Pieces(chunks).may_be_scattered(&missing)? {
                 held.scattered.push(missing);

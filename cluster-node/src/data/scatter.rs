@@ -146,7 +146,7 @@ impl Scatter {
     /// has a source whatever becomes of the others.
     fn choose_substitutes(&self, held: &[(u64, Form)]) -> Vec<u64> {
         let quorum = Quorum::new(&self.placement, &[]);
-        let mut stripe = Stripe::new(&quorum);
+        let mut stripe = Stripe::new(&self.placement, &quorum);
         held.iter().for_each(|(node, form)| stripe.add(*node, *form));
         if stripe.survives_loss() {
             return Vec::new();
@@ -180,7 +180,7 @@ impl Scatter {
                     let form = Form::Piece(piece.head().id);
                     (node, matches!(self.send(node, piece, connection).await, Ok(Ok(()))).then_some(form))
                 });
-            } else if !self.port.config.holders.ports().is_silent(node)
+            } else if !self.port.config.holders.ports().has_failed(node)
                 && let Ok(connection) = connections.try_acquire_owned()
             {
                 drop(self.send(node, piece, connection));
@@ -232,7 +232,7 @@ impl Scatter {
 
     fn keeps_up(&self, node: u64) -> bool {
         node == self.leader()
-            || !(self.port.config.holders.ports().is_silent(node)
+            || !(self.port.config.holders.ports().has_failed(node)
                 || self.port.assignees.get(node).is_behind.load(Ordering::Relaxed))
     }
 

@@ -1,23 +1,26 @@
 //! When the pieces and whole copies of a chunk are enough to acknowledge its write, under a placement with parity (ADR 145).
 //!
 //! # Invariants
-//! - A new chunk is acknowledged only if it stays readable without any one zone. Silence does not lower that.
+//! - A new chunk is acknowledged only if it stays readable without any one zone. Silence does not lower that. Zones that are too
+//!   uneven for the code do not count: then it has to stay readable without any one machine.
 //! - Each machine and each piece counts once.
 
-use gossamer_records::placement::{Form, Forms, Quorum};
+use gossamer_records::placement::{Form, Forms, Quorum, Unplaceable, Zone, check_machines};
+use gossamer_records::v1::{Duty, Placement};
 use gossamer_world::known_bug::{KnownBug, is_back};
 
 /// The forms of one chunk that nodes have confirmed, or are expected to.
 #[derive(Clone)]
 pub struct Stripe<'a> {
     quorum: &'a Quorum<'a>,
+    ignores_zones: bool,
     held: Vec<(u64, Form)>,
 }
 
 impl<'a> Stripe<'a> {
     /// No node holds anything yet.
-    pub fn new(quorum: &'a Quorum<'a>) -> Self {
-        Stripe { quorum, held: Vec::new() }
+    pub fn new(placement: &Placement, quorum: &'a Quorum<'a>) -> Self {
+        Stripe { quorum, ignores_zones: are_zones_too_uneven(placement), held: Vec::new() }
     }
 
     /// Notes that a node holds this form.
@@ -33,11 +36,15 @@ impl<'a> Stripe<'a> {
     /// Whether the chunk stays readable after the loss of any one zone.
     pub fn survives_loss(&self) -> bool {
         let survives = |(lost, _): &(u64, Form)| {
-            let zone = self.quorum.failure_zone(*lost);
-            let others = self.held.iter().filter(|(node, _)| self.quorum.failure_zone(*node) != zone);
+            let zone = self.failure_zone(*lost);
+            let others = self.held.iter().filter(|(node, _)| self.failure_zone(*node) != zone);
             others.map(|(_, form)| *form).collect::<Forms>().are_readable()
         };
         self.is_readable() && (self.held.iter().all(survives) || is_back(KnownBug::SealedWithoutSparePiece))
+    }
+
+    fn failure_zone(&self, node: u64) -> Zone<'a> {
+        if self.ignores_zones { Zone::Alone(node) } else { self.quorum.failure_zone(node) }
     }
 
     /// Whether this is enough for a chunk that a record names already, while its other assignees do not confirm. They still have what
@@ -66,12 +73,43 @@ impl<'a> Stripe<'a> {
     }
 }
 
+/// Whether no table could survive the loss of a zone, as after the first machine of a second zone has joined. Absent machines count.
+fn are_zones_too_uneven(placement: &Placement) -> bool {
+    if placement.nodes.iter().all(|node| node.zone.is_empty()) {
+        return false;
+    }
+    let mut nodes = placement.nodes.clone();
+    for node in nodes.iter_mut().filter(|node| node.duty() == Duty::Absent) {
+        node.set_duty(Duty::Data);
+        node.space_bytes = 1;
+    }
+    matches!(check_machines(placement.scheme(), &nodes), Err(Unplaceable::Zones(_)))
+}
+
 #[cfg(test)]
 mod tests {
     use gossamer_records::placement::PieceId;
-    use gossamer_records::v1::{PlacedNode, Placement};
+    use gossamer_records::v1::PlacedNode;
 
     use super::*;
+
+    #[test]
+    fn zones_count_only_if_a_table_could_survive_their_loss() {
+        let are_too_uneven = |zones: &[(&str, Duty)]| {
+            let node = |(id, (zone, duty)): (u64, &(&str, Duty))| PlacedNode {
+                id,
+                space_bytes: 1,
+                zone: (*zone).to_owned(),
+                duty: (*duty).into(),
+            };
+            let nodes = (0..).zip(zones).map(node).collect();
+            are_zones_too_uneven(&Placement { copies: 2, data_pieces: 2, nodes, ..Placement::default() })
+        };
+        let [a, b] = ["a", "b"].map(|zone| (zone, Duty::Data));
+        assert!(are_too_uneven(&[a, a, a, b]));
+        assert!(!are_too_uneven(&[a, a, a]));
+        assert!(!are_too_uneven(&[a, a, b, ("c", Duty::Absent)]));
+    }
 
     #[test]
     fn whole_copies_make_up_for_pieces_in_other_zones() {
@@ -81,7 +119,7 @@ mod tests {
         let placement = Placement { copies: 3, data_pieces: 2, nodes, ..Placement::default() };
         let quorum = Quorum::new(&placement, &[]);
         let choose = |holders: &[u64], candidates: &[u64]| {
-            let mut stripe = Stripe::new(&quorum);
+            let mut stripe = Stripe::new(&placement, &quorum);
             for node in holders {
                 stripe.add(*node, Form::Piece(PieceId::new(2, *node as usize).unwrap()));
             }

@@ -72,6 +72,7 @@ impl DropSweep {
 
     /// Ends the round that was begun last, and returns the chunks that it has dropped.
     pub fn finish_round(&mut self, copies: &Copies, round: &DropRound) -> Result<Vec<Hash>, ChunkError> {
+        copies.chunks.index.bulk_room().set_silent_assignee(!round.silent.is_empty());
         if let Stage::Dropping = self.stage {
             if !round.checksums.is_empty() && !round.silent.is_empty() {
                 // Further cuts would only take space.

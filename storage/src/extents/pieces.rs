@@ -86,6 +86,13 @@ impl Pieces<'_> {
         Ok(index.has_parity() && (!index.is_assigned(hash) || !self.forms(hash)?.is_empty()))
     }
 
+    /// Returns whether the node holds a piece that a former placement has assigned to it. Any node may have the other pieces.
+    pub fn has_former_piece(self, hash: &Hash) -> Result<bool, ChunkError> {
+        let index = &self.0.index;
+        let is_former = |form: Form| form != Form::Whole && index.assigned_form(hash) != Some(form);
+        Ok(index.may_have_pieces() && self.forms(hash)?.iter().any(is_former))
+    }
+
     /// Returns whether the node holds a whole copy, or the piece that it has to store.
     pub fn has_sufficient(self, hash: &Hash) -> Result<bool, ChunkError> {
         Ok(suffices(self.forms(hash)?, self.0.index.wanted_piece(hash)?.map_or(Form::Whole, Form::Piece)))

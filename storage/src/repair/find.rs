@@ -1,6 +1,7 @@
 //! Finds missing chunks page by page, and forms groups that are fetched together.
 
 use std::collections::BTreeSet;
+use std::ops::ControlFlow;
 use std::time::Duration;
 
 use gossamer_records::hash::Hash;
@@ -39,7 +40,9 @@ impl Repair {
             }
             let (held, absent) = self.blocking(move |chunks| split_off_held(chunks, page)).await?;
             arrived += self.settle(held).await?;
-            if !absent.is_empty() {
+            let index = &self.chunks.index;
+            let may_replace = index.may_have_pieces() && index.surplus_bytes() > 0;
+            if !absent.is_empty() && !may_replace {
                 // Below the reserve, the fetched chunks could not be stored.
                 self.blocking(|chunks| chunks.space.has_room(0)).await?;
             }
@@ -48,42 +51,57 @@ impl Repair {
             let is_waited_for = |(_, length): &(Hash, usize)| !is_full || *length > INLINE_BYTES;
             let (may_come, at_once): (MissingChunks, MissingChunks) =
                 absent.into_iter().partition(is_waited_for);
-            self.send_groups(&at_once, &groups).await;
+            if self.send_groups(&at_once, &groups).await.is_break() {
+                return Ok(arrived);
+            }
             let hashes = may_come.iter().map(|(hash, _)| *hash).collect();
             let rest = self.chunks.await_arriving(self.world.blocking, hashes).await?;
             // Forwarded chunks that arrived meanwhile are settled in the next pass.
             arrived += may_come.len() - rest.len();
             let rest: BTreeSet<Hash> = rest.into_iter().collect();
             let rest: MissingChunks = may_come.into_iter().filter(|(hash, _)| rest.contains(hash)).collect();
-            self.send_groups(&rest, &groups).await;
+            if self.send_groups(&rest, &groups).await.is_break() {
+                return Ok(arrived);
+            }
         }
     }
 
-    async fn send_groups(&self, mut absent: &[(Hash, usize)], groups: &mpsc::Sender<MissingChunks>) {
+    async fn send_groups(
+        &self,
+        mut absent: &[(Hash, usize)],
+        groups: &mpsc::Sender<MissingChunks>,
+    ) -> ControlFlow<()> {
         while !absent.is_empty() {
             if absent[0].1 > INLINE_BYTES {
-                self.await_drops().await;
+                self.await_drops().await?;
             }
             // The group is formed only when the channel has room for it, because the pace may have changed.
-            let Ok(permit) = groups.reserve().await else { return };
+            let Ok(permit) = groups.reserve().await else { break };
             let (group, rest) = absent.split_at(group_length(absent, self.pace.bytes()));
             permit.send(group.to_vec());
             absent = rest;
         }
+        ControlFlow::Continue(())
     }
 
     /// Keeps a conversion from taking the room of uploads. It waits rather than skips: a former form can go only once all assignees have
-    /// the same chunk, so they have to keep to one order.
-    async fn await_drops(&self) {
+    /// the same chunk, so they have to keep to one order. Ends the pass if no drops can come, and nothing is in danger.
+    async fn await_drops(&self) -> ControlFlow<()> {
         let index = &self.chunks.index;
         let patience = DROP_PATIENCE + Duration::from_secs(index.surplus_bytes() / SURVEYED_BYTES_PER_SECOND);
         let deadline = Instant::now() + patience;
         while index.bulk_room().should_await_drops() {
             if Instant::now() >= deadline {
-                return index.bulk_room().lower_headroom();
+                let healing = index.health().healing();
+                if healing.moving_bytes >= healing.missing_bytes && index.bulk_room().has_silent_assignee() {
+                    return ControlFlow::Break(());
+                }
+                index.bulk_room().lower_headroom();
+                break;
             }
             sleep(ROOM_POLL_INTERVAL).await;
         }
+        ControlFlow::Continue(())
     }
 }
 

@@ -117,7 +117,7 @@ impl Assembler {
                 Err(_) => {}
             }
         }
-        awaited.list_late().into_iter().for_each(|node| self.ports.note_silent(node));
+        awaited.list_late().into_iter().for_each(|node| self.ports.note_late(node));
         searches.iter().filter_map(|search| Some((search.hash(), search.chunk()?.clone()))).collect()
     }
 

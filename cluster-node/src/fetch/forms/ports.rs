@@ -53,6 +53,8 @@ enum State {
     Open(Arc<Access>),
     /// Since then, or since the last probe began.
     Silent(Instant),
+    /// It has been slow for a read, as a busy disk is. Reads treat it as silent, but it still gets its pieces.
+    Late(Instant),
 }
 
 struct Access {
@@ -69,13 +71,25 @@ impl Ports {
     /// Whether the node should not be waited for. Begins a probe if one is due.
     pub(crate) fn is_silent(self: &Arc<Self>, node: u64) -> bool {
         let mut states = self.states.lock();
-        let Some(State::Silent(since)) = states.get_mut(&node) else { return false };
+        let Some(State::Silent(since) | State::Late(since)) = states.get_mut(&node) else { return false };
         if since.elapsed() >= PROBE_INTERVAL {
             *since = Instant::now();
             let ports = self.clone();
             tokio::spawn(async move { ports.offer(node, OfferRequest::default()).await.is_some() });
         }
         true
+    }
+
+    /// Like [`Ports::is_silent`], but false for a node that has only been late.
+    pub(crate) fn has_failed(self: &Arc<Self>, node: u64) -> bool {
+        self.is_silent(node) && matches!(self.states.lock().get(&node), Some(State::Silent(_)))
+    }
+
+    pub(super) fn note_late(&self, node: u64) {
+        let mut states = self.states.lock();
+        if !matches!(states.get(&node), Some(State::Silent(_))) {
+            states.insert(node, State::Late(Instant::now()));
+        }
     }
 
     pub(super) fn note_silent(&self, node: u64) {

@@ -204,6 +204,7 @@ async fn end_gathering(
                 nodes,
                 table: Vec::new(),
                 is_gathering: false,
+                is_orderly: false,
                 ..Placement::clone(present)
             };
             return propose(lead, gathered, term).await.map(drop);

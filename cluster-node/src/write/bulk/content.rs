@@ -8,7 +8,7 @@ use gossamer_proto::placement::{Shard, Shards};
 use tokio::time::sleep;
 
 use super::stripes::Group;
-use crate::storage::extents::{ChunkError, Chunks};
+use crate::storage::extents::{ChunkError, Chunks, Pieces};
 use crate::write::WriteContext;
 use crate::write::pin::PinError;
 
@@ -92,7 +92,9 @@ impl Content {
         let released = chunks.index.list_released().map_err(ChunkError::from)?;
         let mut seen = BTreeSet::new();
         for hash in hashes.into_iter().filter(|hash| seen.insert(*hash)) {
-            let is_named = chunks.index.is_named(&hash, &released).map_err(ChunkError::from)?;
+            // A client may have had to send it again because it was lost. Then the other assignees have nothing to fall back on.
+            let is_named = chunks.index.is_named(&hash, &released).map_err(ChunkError::from)?
+                && !Pieces(chunks).forms(&hash)?.has_whole();
             listing.chunks.push((hash, Group { shard: Shard::of(&hash), is_named }));
         }
         Ok(Some(listing))

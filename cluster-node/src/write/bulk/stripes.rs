@@ -55,7 +55,7 @@ impl<'a> StripeTally<'a> {
             for (node, _) in &asked {
                 asks.entry((*node, Role::Assignee)).or_default().insert(group);
             }
-            open.insert(group, OpenGroup { confirmed: Stripe::new(quorum), asked });
+            open.insert(group, OpenGroup { confirmed: Stripe::new(placement, quorum), asked });
         }
         (StripeTally { placement, leader, open }, asks)
     }

@@ -175,7 +175,7 @@ impl ParityCluster {
     fn commit(&mut self) -> Result<()> {
         let Some(Seal { placement, is_named, number, confirmed }) = self.seal.take() else { return Ok(()) };
         let quorum = Quorum::new(&placement, &[]);
-        let mut stripe = Stripe::new(&quorum);
+        let mut stripe = Stripe::new(&placement, &quorum);
         confirmed.into_iter().for_each(|(node, form)| stripe.add(node, form));
         let is_renewed = placement.has_parity() && is_named && stripe.renews_named();
         if (stripe.survives_loss() || is_renewed) && self.cluster.propose_commit(placement.index, number)? {

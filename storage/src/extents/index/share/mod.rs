@@ -154,6 +154,11 @@ impl Index {
         self.share.lock().placement.is_orderly
     }
 
+    /// Whether the cluster has parity, or has ever had it.
+    pub(crate) fn may_have_pieces(&self) -> bool {
+        self.share.lock().placement.may_have_pieces
+    }
+
     /// Whether the pass over the references has yet to end. Does not block.
     pub fn is_reconciling(&self) -> bool {
         self.share.lock().pass != Pass::Done

@@ -56,6 +56,7 @@ pub(super) struct Account {
     refused_at: Option<Instant>,
     /// The room that repair leaves to uploads while surplus is about to go, once it is known.
     headroom: Option<u64>,
+    has_silent_assignee: bool,
 }
 
 impl Account {
@@ -117,6 +118,10 @@ impl BulkRoom<'_> {
             return Ok(());
         }
         let BulkSpace { total, room, .. } = self.bulk_space();
+        // A former piece leaves only after its successor has come.
+        let coming =
+            if self.index.may_have_pieces() { self.index.health().healing().missing_bytes } else { 0 };
+        let passing = passing.saturating_sub(coming);
         let lacking = (self.bulk_bytes() + bytes).saturating_sub(for_uploads(total) + passing);
         if lacking == 0 {
             return Ok(());
@@ -134,6 +139,15 @@ impl BulkRoom<'_> {
             return false;
         }
         room < *share.room.headroom.get_or_insert_with(|| (total / HEADROOM_DIVISOR).min(room / 2))
+    }
+
+    /// Notes whether an assignee has failed to answer in the last round of drops.
+    pub(crate) fn set_silent_assignee(&self, is_silent: bool) {
+        self.index.share.lock().room.has_silent_assignee = is_silent;
+    }
+
+    pub(crate) fn has_silent_assignee(&self) -> bool {
+        self.index.share.lock().room.has_silent_assignee
     }
 
     /// Lets repair take half of the room that is left, because no drops have come.
