@@ -6,6 +6,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         "address.proto",
         "task.proto",
         "past.proto",
+        "roads.proto",
         "mounts.proto",
         "shares.proto",
         "alerting.proto",

@@ -34,7 +34,7 @@ long_drops() { "$built/gossamer-sim" drops 0..20000 && "$built/gossamer-sim" dro
 long_codes() { "$built/gossamer-sim" seeds "${GOSSAMER_PARITY_SEEDS:-0..1000}" --parity; }
 long_bugs() { "$built/gossamer-sim" bugs; }
 long_relays() { "$built/gossamer-sim" relays 0..3; }
-long_journeys() { "$built/gossamer-journeys" seeds "$seed..$((seed + 2000))"; }
+long_journeys() { "$built/gossamer-journeys" seeds "$seed..$((seed + 2000))" && "$built/gossamer-journeys" access "$seed..$((seed + 100))" --hide; }
 long_laptops() { GOSSAMER_SEEDS=${GOSSAMER_SEEDS:-0..30000} suite gossamer-laptops --test it; }
 long_repositories() { GOSSAMER_LONG=1 GOSSAMER_SEEDS=$seed..$((seed + 3)) suite gossamer --test it -- pair::random_work; }
 long_disks() { GOSSAMER_LONG=1200 suite gossamer-nemesis --test it; }

@@ -19,6 +19,7 @@ macro_rules! expected {
 }
 
 expected! {
+    Access(v1::AccessPage) => "no rows in the answer",
     Alerts(v1::AlertList) => "no receivers in the answer",
     Backups(v1::Backups) => "no jobs in the answer",
     Buckets(v1::BucketHistories) => "no buckets in the answer",

@@ -18,7 +18,7 @@ use crate::{Client, Login};
 pub struct KeyInfo {
     /// Its name.
     pub name: String,
-    /// What it may do, by [scope](gossamer_proto::rights), sorted.
+    /// What it was granted, by [scope](gossamer_proto::rights), sorted. Its groups may add to that.
     pub grants: Vec<(String, Rights)>,
     /// When it expires, as Unix time in milliseconds.
     pub until_ms: Option<u64>,
@@ -38,10 +38,13 @@ pub struct KeyInfo {
     pub maker: Option<String>,
     /// The scopes among `grants` in which its maker allows less.
     pub withheld: Vec<String>,
+    /// The names of its groups.
+    pub groups: Vec<String>,
 }
 
 impl KeyInfo {
     pub(crate) fn of_wire(key: AddKey) -> KeyInfo {
+        let groups = key.group_names().to_vec();
         let AddKey { name, grants, until_ms, id, former_scopes, link, user, maker_name, withheld, .. } = key;
         let scopes =
             |state| grants.iter().filter(|it| it.state() == state).map(|it| it.scope.clone()).collect();
@@ -61,6 +64,7 @@ impl KeyInfo {
                 .chain(link.iter().map(|terms| terms.maker_name.clone()))
                 .find(|it| !it.is_empty()),
             withheld,
+            groups,
             link: link.as_deref().map(LinkInfo::of_wire),
             policies: user.map(|user| user.policies),
         }
@@ -160,6 +164,13 @@ impl Client {
     /// owns.
     pub async fn keys(&self) -> Result<Vec<KeyInfo>, AskError> {
         self.read_keys(ReadKeys::default()).await
+    }
+
+    /// Returns one key as [`Client::keys`] would. In place of its grants, it has what it may do now, with its groups and within the limits
+    /// of its makers. A link keeps its grants.
+    pub async fn find_holder(&self, name: &str) -> Result<Option<KeyInfo>, AskError> {
+        let keys = self.read_keys(ReadKeys { holder: name.to_owned(), ..ReadKeys::default() }).await?;
+        Ok(keys.into_iter().find(|key| key.name == name))
     }
 
     /// As [`Client::keys`], and finds the rights to places that are gone.

@@ -25,6 +25,7 @@
 //! - [`transaction`]: changes and conditions that apply together
 //! - [`connect`]: finds the cluster, and follows it when machines die
 //! - [`logins`]: invitations, passwords and login sessions; [`programs`]: keys and settings for `aws`, rclone and others
+//! - [`groups`]: rights that several keys share; [`roads`]: who has access to a place, and why
 //! - [`Listing`]: lists all names, page by page; [`folders`]: the folders that names form, and their sizes
 //! - [`history`]: undo, snapshots, and files as they were; `quota`: what buckets hold, and may hold
 //! - [`mount`]: what a file system needs: partial writes, POSIX metadata, sessions and leases
@@ -69,6 +70,7 @@ pub mod endpoints;
 mod expected;
 pub mod folders;
 pub mod get;
+pub mod groups;
 pub mod history;
 mod holders;
 mod http;
@@ -99,6 +101,7 @@ pub mod recover;
 mod remove_node;
 mod renew_token;
 mod retry;
+pub mod roads;
 pub mod saves;
 mod send_file;
 mod settings;
@@ -152,6 +155,8 @@ pub use listing::Listing;
 pub use neighbours::{Neighbour, Neighbours};
 pub use object::{Lookup, Object};
 pub use progress::{Progress, Silent};
+#[doc(hidden)]
+pub use published::BucketSettings;
 pub use published::{Effect, LastingEffect};
 pub use put::{Joined, ObjectOptions, PutError, PutOptions, Stored};
 pub use remove_node::{Exposure, Removal, RemoveNodeError};

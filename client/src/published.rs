@@ -49,14 +49,25 @@ pub struct LastingEffect {
 /// Part of what the S3 gateway stores about a bucket.
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct BucketSettings {
+pub struct BucketSettings {
+    /// Its policy and access control list.
     #[serde(flatten)]
-    access: BucketAccess,
+    pub access: BucketAccess,
     lifecycle: Vec<IgnoredAny>,
     lifecycle_by: Option<String>,
 }
 
 impl BucketSettings {
+    /// Reads the content of the record. The gateway, too, takes the defaults for what it cannot read.
+    pub fn read(stored: &[u8]) -> BucketSettings {
+        serde_json::from_slice(stored).unwrap_or_default()
+    }
+
+    /// Whether rules may delete objects.
+    pub fn has_lifecycle_rules(&self) -> bool {
+        !self.lifecycle.is_empty()
+    }
+
     /// The effects, with their authors where these are recorded.
     fn effects(self) -> Vec<(Effect, Option<String>)> {
         let policy =
@@ -139,8 +150,7 @@ impl Client {
 
     async fn bucket_settings(&self, bucket: &str) -> Result<BucketSettings, StatError> {
         match self.object(&internal::settings(bucket), true).await {
-            // The gateway, too, takes the defaults for what it cannot read.
-            Ok(object) => Ok(serde_json::from_slice(&object.data().unwrap_or_default()).unwrap_or_default()),
+            Ok(object) => Ok(BucketSettings::read(&object.data().unwrap_or_default())),
             Err(error) if error.kind() == Kind::NotFound => Ok(BucketSettings::default()),
             Err(error) => Err(error),
         }

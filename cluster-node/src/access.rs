@@ -181,8 +181,8 @@ pub(crate) fn unrecorded_keys(others: &Others, log: &Access) -> BTreeMap<u64, By
 
 fn to_wire(access: &Access, cluster: &[u8]) -> v1::Access {
     let machines = access.machines().into_iter().map(|key| Bytes::copy_from_slice(&key));
-    // A record for guests has no key.
-    let clients = access.clients.keys.iter().filter(|(number, _)| **number != GUESTS);
+    // The records of guests and groups have no key.
+    let clients = access.clients.keys.iter().filter(|(number, key)| **number != GUESTS && !key.is_group());
     let clients = clients.flat_map(|(number, key)| {
         let children = key.logins.children.iter();
         let children = children.map(|child| (child.requester(*number), &child.public_key, &child.greeting));

@@ -15,6 +15,7 @@ use crate::storage::catalogue::Catalogue;
 use crate::storage::catalogue::client_keys::{ClientKeys, Missing};
 use crate::storage::catalogue::links::GuardedLink;
 use crate::storage::catalogue::makers::Makers;
+use crate::storage::catalogue::reasons::Reasons;
 
 /// Maximum number of keys that a refusal names as able to grant the missing right.
 const MAX_NAMED_KEYS: usize = 3;
@@ -73,6 +74,7 @@ pub(crate) fn command(task: &v1::ChangeKey) -> Option<command::Kind> {
         change_key::Change::Grant(grant) => command::Kind::GrantKey(grant),
         change_key::Change::Users(change) => command::Kind::Users(change),
         change_key::Change::Adopt(adopt) => command::Kind::AdoptKey(adopt),
+        change_key::Change::Group(change) => command::Kind::ChangeGroup(change),
         change_key::Change::End(end) => command::Kind::EndKey(end),
         change_key::Change::Login(change) | change_key::Change::CheckLogin(change) => {
             command::Kind::ChangeLogin(change)
@@ -148,7 +150,7 @@ pub(crate) fn text(clients: &ClientKeys, by: u64, missing: &Missing) -> String {
         None => &scope[..scope.rfind('/').map_or(0, |slash| slash + 1)],
     };
     let all = if scope.is_empty() { "everything".to_owned() } else { scope.clone() };
-    if let Some(key) = clients.keys.get(&by).filter(|key| key.rights(scope).has(rights))
+    if let Some(key) = clients.keys.get(&by).filter(|key| Reasons(clients).sum(key, scope).has(rights))
         && Makers(clients).withholds(key, scope, rights)
     {
         let maker = clients.name(key.maker());

@@ -30,7 +30,7 @@ pub mod trace;
 pub mod transport;
 
 pub use gossamer_records::{
-    alert, chunk_list, hard_link, hash, hex, history, level, limits, link, login, mount, name, object,
+    alert, chunk_list, group, hard_link, hash, hex, history, level, limits, link, login, mount, name, object,
     partner, password, patch, placement, quota, reservation, rights, save, setting, share, size,
     subscription, transaction, unhex, user,
 };

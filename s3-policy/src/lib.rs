@@ -5,6 +5,7 @@
 //! - this file: the access control lists, the policy and the public access block of a bucket; `decision`: what they say to a request
 //! - `policy`, `user`: the policies of buckets and of users; `statement`, `action`, `condition`, `pattern`: their parts
 //! - `parse`, `json`: read the document; `sense`: refuses what would protect nothing
+//! - `survey`: what they say about all names of a folder
 //!
 //! # Invariants
 //! - A `Deny` wins over everything else.
@@ -22,6 +23,8 @@ mod pattern;
 mod policy;
 mod sense;
 mod statement;
+#[doc(hidden)]
+pub mod survey;
 #[cfg(test)]
 mod tests;
 #[doc(hidden)]

@@ -12,6 +12,19 @@ pub fn fits(pattern: &str, text: &str) -> bool {
     })
 }
 
+/// Whether some longer text that begins with `prefix` fits a pattern.
+pub(super) fn may_fit_below(pattern: &str, prefix: &str) -> bool {
+    let mut wanted = pattern.chars();
+    for found in prefix.chars() {
+        match wanted.next() {
+            Some('*') => return true,
+            Some(letter) if letter == found || letter == '?' => {}
+            _ => return false,
+        }
+    }
+    wanted.next().is_some()
+}
+
 /// The rest of a text that begins with this piece, which has no `*`.
 fn after_start<'a>(piece: &str, text: &'a str) -> Option<&'a str> {
     let mut literals = piece.split('?');

@@ -55,8 +55,15 @@ impl Statement {
     }
 
     pub(super) fn applies_to(&self, access_request: &AccessRequest<'_>) -> bool {
+        let facts = Facts { object: access_request.object, context: access_request.context };
+        self.reaches(access_request)
+            && self.conditions.iter().all(|condition| condition.holds(facts, self.effect))
+    }
+
+    /// Whether it applies if its conditions hold.
+    pub(super) fn reaches(&self, access_request: &AccessRequest<'_>) -> bool {
         let action = access_request.action.to_ascii_lowercase();
-        let reaches = if action.starts_with(S3) {
+        if action.starts_with(S3) {
             self.is_about(access_request.key_name, access_request.action)
                 && self.covers_resource(&action, access_request)
         } else if self.spells_service_of(&action) {
@@ -65,9 +72,7 @@ impl Statement {
             self.effect == Verdict::Deny
                 && self.actions.name(&action)
                 && self.covers_resource(&action, access_request)
-        };
-        let facts = Facts { object: access_request.object, context: access_request.context };
-        reaches && self.conditions.iter().all(|condition| condition.holds(facts, self.effect))
+        }
     }
 
     /// Whether it concerns this action of S3 by this key, on any resource.

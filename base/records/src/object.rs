@@ -21,6 +21,8 @@ const HEADERS_FIELD: u32 = 2;
 const TAGS_FIELD: u32 = 3;
 const STORED_MS_FIELD: u32 = 5;
 const IMPORTED_MS_FIELD: u32 = 6;
+/// Number of the field of a record that has the object.
+const OBJECT_FIELD: u32 = 10;
 /// Numbers of a property's fields.
 const NAME_FIELD: u32 = 1;
 const VALUE_FIELD: u32 = 2;
@@ -28,6 +30,14 @@ const VALUE_FIELD: u32 = 2;
 /// Whether an object has the property that makes it public.
 pub fn is_public(object: &[u8]) -> bool {
     parts(object).any(|part| is_public_acl(&part))
+}
+
+/// Like [`is_public`], for an encoded [`FileRecord`](crate::v1::FileRecord). A search through many records need not decode them.
+pub fn is_record_public(record: &[u8]) -> bool {
+    parts(record)
+        .find(|part| part.number() == OBJECT_FIELD)
+        .and_then(|part| part.content)
+        .is_some_and(is_public)
 }
 
 /// Whether an object has the property [`ACL`].

@@ -157,6 +157,16 @@ pub fn scopes_of(name: &str) -> impl Iterator<Item = &str> {
     std::iter::once(EVERYTHING).chain(folders).chain(itself)
 }
 
+/// Whether a file or scope lies in `scope`, or is that scope.
+pub fn contains(scope: &str, name: &str) -> bool {
+    scopes_of(name).any(|outer| outer == scope)
+}
+
+/// Returns the part that two scopes have in common, which is the smaller one.
+pub fn intersect<'a>(one: &'a str, other: &'a str) -> Option<&'a str> {
+    if contains(one, other) { Some(other) } else { contains(other, one).then_some(one) }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

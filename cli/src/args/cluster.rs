@@ -139,9 +139,9 @@ pub(crate) enum KeyAction {
     #[command(after_help = "Examples:\n  gossamer key grant anna --write photos/2026/\n  \
         gossamer key grant anna --revoke trips/\n  gossamer key grant @guests --read photos/\n\n\
         Rights in other folders are not changed. @guests stands for the clients of linked clusters, which have no rights by default.\n\
-        Exit code 4 means that a broader right or a hard link still gives access to something that you revoked.")]
+        Exit code 4 means that a broader right, a group or a hard link still gives access to something that you revoked.")]
     Grant {
-        /// Name of the key, or @guests
+        /// Name of the key, or @GROUP, or @guests
         #[arg(value_parser = super::people::parse_key_name)]
         name: String,
         #[command(flatten)]

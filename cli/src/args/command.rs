@@ -6,7 +6,7 @@ use clap::Subcommand;
 use clap_complete::Shell;
 
 use super::history::{History, Past};
-use super::people::{Connect, Invite, SessionAction};
+use super::people::{Access, Connect, GroupAction, Invite, SessionAction};
 use super::quota::QuotaAction;
 use super::{
     Bench, Chat, Config, Cp, Discover, Du, Find, Get, Hook, Key, Link, Ls, Mirror, Mv, Nodes, Ping, Pub, Put,
@@ -283,6 +283,20 @@ pub(crate) enum Command {
         Uploads new files to the bucket `bench`, and deletes them afterwards. 1 MB is 1,000,000 bytes."
     )]
     Bench(Bench),
+    /// Show who can read, write or delete files, and why
+    #[command(after_help = "Examples:\n  gossamer access tax/2026/\n  gossamer access --key anna\n\n\
+        Each row is one way in, with the command that ends it. This requires the token or --own for PATH. Everybody can ask \
+        about their own key.")]
+    Access(Access),
+    /// Give the same rights to several people
+    #[command(
+        subcommand,
+        disable_help_subcommand = true,
+        after_help = "Examples:\n  gossamer group add family anna ben\n  gossamer key grant @family --read photos/\n  \
+        gossamer group leave family ben\n\n\
+        The rights of a group add to those of its members. Changes require the token, or a key that owns everything."
+    )]
+    Group(GroupAction),
     /// Manage the keys and rights of people and programs
     #[command(
         disable_help_subcommand = true,
@@ -316,6 +330,7 @@ pub(crate) enum Command {
     Connect(Connect),
     /// Create an invitation link with which a person sets a password
     #[command(after_help = "Examples:\n  gossamer invite anna --read photos/ --write photos/\n  \
+        gossamer invite ben --group staff --home\n  \
         gossamer invite anna --reset       (she has forgotten her password)\n\n\
         The link works once, within 7 days, in a browser or with `gossamer login`. This command requires the token, or a key that \
         owns everything.")]

@@ -2,15 +2,23 @@
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
+use gossamer_actions::rights::spell_group;
 use gossamer_actions::text::spelling::spell_label;
 use gossamer_client::programs::{Program, SetupError};
+use gossamer_proto::group;
 
 use super::Grants;
 
 /// The name of a key, however a person writes it. The command refuses one that is still invalid.
 #[allow(clippy::unnecessary_wraps, reason = "clap takes a parser that can fail")]
 pub(super) fn parse_key_name(typed: &str) -> Result<String, !> {
-    Ok(spell_label(typed))
+    Ok(if typed.starts_with(group::MARK) { spell_group(typed) } else { spell_label(typed) })
+}
+
+/// The name of a group with its `@`, which may be left out.
+#[allow(clippy::unnecessary_wraps, reason = "clap takes a parser that can fail")]
+fn parse_group_name(typed: &str) -> Result<String, !> {
+    Ok(spell_group(typed))
 }
 
 /// What `connect` sets up.
@@ -71,8 +79,14 @@ pub(crate) struct Invite {
     pub(crate) name: String,
     #[command(flatten)]
     pub(crate) grants: Grants,
+    /// Add the person to this group; can be repeated
+    #[arg(long = "group", value_name = "GROUP", value_parser = parse_group_name)]
+    pub(crate) groups: Vec<String>,
+    /// Give the person the private folder home/NAME/
+    #[arg(long)]
+    pub(crate) home: bool,
     /// Let an existing person set a new password; the link gives access to their account
-    #[arg(long, conflicts_with_all = ["read", "write", "own", "topics"])]
+    #[arg(long, conflicts_with_all = ["read", "write", "own", "topics", "groups", "home"])]
     pub(crate) reset: bool,
 }
 
@@ -98,4 +112,58 @@ pub(crate) enum SessionAction {
         #[arg(long)]
         browsers: bool,
     },
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct Access {
+    /// A bucket, folder or file, or / for everything
+    #[arg(required_unless_present = "key")]
+    pub(crate) path: Option<String>,
+    /// Show only the access of this key or @GROUP
+    #[arg(long, value_name = "NAME", value_parser = parse_key_name)]
+    pub(crate) key: Option<String>,
+    /// List every public object and hard link, instead of the first 20
+    #[arg(long)]
+    pub(crate) all: bool,
+}
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum GroupAction {
+    /// Create a group, which has no rights yet
+    #[command(after_help = "Example:\n  gossamer group add family anna ben")]
+    Add {
+        /// Name of the group
+        #[arg(value_parser = parse_group_name)]
+        group: String,
+        /// Its first members
+        #[arg(value_name = "NAME", value_parser = parse_key_name)]
+        members: Vec<String>,
+    },
+    /// List groups, with their members and rights
+    #[command(after_help = "Example:\n  gossamer group ls")]
+    Ls,
+    /// Add people or programs to a group
+    #[command(after_help = "Example:\n  gossamer group join family cora")]
+    Join(Members),
+    /// Remove people or programs from a group
+    #[command(after_help = "Example:\n  gossamer group leave family cora\n\n\
+        They keep their own rights, and those of their other groups. `gossamer access --key NAME` lists them.")]
+    Leave(Members),
+    /// Delete a group; its members lose its rights
+    #[command(after_help = "Example:\n  gossamer group rm family")]
+    Rm {
+        /// Name of the group
+        #[arg(value_parser = parse_group_name)]
+        group: String,
+    },
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct Members {
+    /// Name of the group
+    #[arg(value_parser = parse_group_name)]
+    pub(crate) group: String,
+    /// Names of people or keys
+    #[arg(required = true, value_name = "NAME", value_parser = parse_key_name)]
+    pub(crate) members: Vec<String>,
 }

@@ -2,6 +2,7 @@
 
 use gossamer_actions::text::name::shown;
 use gossamer_client::{Client, Effect, LastingEffect};
+use gossamer_proto::group;
 use gossamer_proto::login::ChildId;
 use gossamer_proto::rights::{EVERYTHING, Rights};
 use gossamer_proto::setting::Setting;
@@ -9,7 +10,8 @@ use gossamer_proto::v1::alert_change::Kind as AlertKind;
 use gossamer_proto::v1::backup_change::Kind as BackupKind;
 use gossamer_proto::v1::user_change::Kind as UserKind;
 use gossamer_proto::v1::{
-    AuthorityStep, ChildKey, Grant, NotedChange, change_login::Change, command::Kind, subscription::Target,
+    AuthorityStep, ChildKey, Grant, GroupStep, NotedChange, change_login::Change, command::Kind,
+    subscription::Target,
 };
 use serde::Serialize;
 
@@ -114,7 +116,23 @@ impl Row {
     pub(super) fn of(change: NotedChange) -> Row {
         let kind = change.command.and_then(|command| command.kind);
         let (what, object, details) = match kind {
-            Some(Kind::AddKey(add)) => ("key added", add.name, granted(&add.grants)),
+            Some(Kind::AddKey(add)) => {
+                let granted = Some(granted(&add.grants)).filter(|granted| !granted.is_empty());
+                let groups = add.group_names().iter().map(|group| format!("in {group}"));
+                let details = granted.into_iter().chain(groups).collect::<Vec<_>>().join(", ");
+                ("key added", add.name, details)
+            }
+            Some(Kind::ChangeGroup(change)) => {
+                let what = match change.step() {
+                    GroupStep::Add => "group added",
+                    GroupStep::Leave => "group left",
+                    GroupStep::Join | GroupStep::Unspecified => "group joined",
+                };
+                (what, change.name, change.members.join(", "))
+            }
+            Some(Kind::EndKey(end)) if group::is_name(&end.name) => {
+                ("group removed", end.name, String::new())
+            }
             Some(Kind::GrantKey(grant)) => {
                 let revoked = grant.revoked.iter().map(|scope| format!("nothing in {}", shown(scope)));
                 let granted = Some(granted(&grant.grants)).filter(|granted| !granted.is_empty());

@@ -1,5 +1,6 @@
 //! `gossamer invite`: a link with which a person chooses a password and signs in.
 
+use gossamer_actions::rights::Home;
 use gossamer_actions::text::name::shown;
 use gossamer_client::Kind;
 use gossamer_client::logins::{InvitationLink, id_of};
@@ -27,7 +28,8 @@ struct Row<'a> {
 }
 
 pub(super) async fn run(common: &Common, invite: Invite) -> Result<(), Failure> {
-    let (name, grants) = (&invite.name, key::rights(&invite.grants)?);
+    let name = &invite.name;
+    let mut grants = key::rights(&invite.grants)?;
     let ClusterAccess { queues, trust } = whereabouts::cluster(common).await?;
     let invitation = credential(&trust)?.for_client(name, &*World::real().random);
     let invitation = invitation.map_err(|_| {
@@ -39,14 +41,20 @@ pub(super) async fn run(common: &Common, invite: Invite) -> Result<(), Failure> 
     let client = client_of(common, queues.clone(), trust.clone())?;
     whereabouts::remember(common, &client, &trust).await;
     let link = InvitationLink::new(&client.endpoints().await?, &invitation);
+    // If the name is taken, that is the better message.
+    let wants_home = invite.home && client.find_holder(name).await?.is_none();
+    let home = if wants_home { Some(Box::pin(Home::find(&client, name)).await?) } else { None };
+    if let Some(home) = &home {
+        home.add_grant(&mut grants);
+    }
     let invited = match invite.reset {
         true => client.invite(&invitation, &[]).await.map(drop),
-        false => client.invite_new(&invitation, &grants).await,
+        false => client.invite_new(&invitation, &grants, &invite.groups).await,
     };
     invited.map_err(|error| match error.kind() {
-        Kind::NotFound if !invite.reset => Failure::new(
+        Kind::NotFound if !invite.reset && invite.groups.is_empty() => Failure::new(
             USAGE,
-            format!("{name} is new, so specify their rights: --read, --write or --own, each with a FOLDER/"),
+            format!("{name} is new, so specify their rights: --read, --write or --own, each with a FOLDER/, or --group or --home"),
         ),
         Kind::Condition => Failure::client(
             Kind::Condition,
@@ -57,6 +65,9 @@ pub(super) async fn run(common: &Common, invite: Invite) -> Result<(), Failure> 
         ),
         _ => error.into(),
     })?;
+    if let Some(home) = home {
+        Box::pin(home.make(&client)).await.iter().for_each(|warning| tell!("{warning}"));
+    }
     let id = id_of(&invitation);
     let until_ms = client.child(id).await?.and_then(|child| child.until_ms);
     whereabouts::until_accepted(&queues, &invitation).await;
@@ -88,6 +99,7 @@ pub(super) async fn run(common: &Common, invite: Invite) -> Result<(), Failure> 
             "Whoever uses the link gets all rights of {name}, replaces the password, and ends the sessions"
         );
     } else if let Some((scope, _)) = grants.first()
+        && invite.groups.is_empty()
         && grants.iter().all(|(_, rights)| !rights.has(Rights::READ))
     {
         tell!(

@@ -56,6 +56,9 @@ struct Row {
     /// Where its maker allows less.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     withheld: Vec<String>,
+    /// The groups whose rights add to these.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    groups: Vec<String>,
 }
 
 pub(super) async fn run(common: &Common, action: KeyAction) -> Result<(), Failure> {
@@ -275,11 +278,12 @@ fn print(common: &Common, keys: Vec<KeyInfo>) -> Result<(), Failure> {
     table::lines(&lines, &[]).iter().try_for_each(|line| show::line(line))
 }
 
-/// One line for each folder. The first one also has the name, when the key ends, and its maker.
+/// One line for each folder. The first one also has the name, when the key ends, its maker and its groups.
 fn lines(key: &KeyInfo) -> Vec<Vec<String>> {
     let until = key.until_ms.map(|until| format!("until {}", size::minute(until)));
     let maker = key.maker.as_ref().map(|maker| format!("by {maker}"));
-    let remarks: Vec<String> = until.into_iter().chain(maker).collect();
+    let groups = (!key.groups.is_empty()).then(|| format!("in {}", key.groups.join(" ")));
+    let remarks: Vec<String> = until.into_iter().chain(maker).chain(groups).collect();
     let mut head = Some((key.name.clone(), (!remarks.is_empty()).then(|| remarks.join(", "))));
     let mut line = |rights: String, scope: &str| {
         let (name, remarks) = head.take().unwrap_or_default();
@@ -289,6 +293,7 @@ fn lines(key: &KeyInfo) -> Vec<Vec<String>> {
         return vec![line("S3 user".to_owned(), &format!("by its policies: {}", policies.join(", ")))];
     }
     match &key.grants[..] {
+        [] if !key.groups.is_empty() => vec![line("as its groups".to_owned(), "-")],
         [] => vec![line("nothing".to_owned(), "-")],
         [(scope, _)] if key.link.as_ref().is_some_and(|link| link.limit.is_some()) => {
             vec![line("upload".to_owned(), &marked(key, scope))]
@@ -332,6 +337,7 @@ impl Row {
             asleep: key.asleep,
             gone: key.gone,
             maker: key.maker,
+            groups: key.groups,
             withheld: key.withheld.iter().map(|scope| shown(scope).to_owned()).collect(),
         }
     }

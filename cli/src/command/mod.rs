@@ -2,6 +2,7 @@
 //! `noise` generates content for `bench` and `demo`, `prefix` completes the prefix of `ls` and `du`, and `interruption` has the messages
 //! after a signal.
 
+mod access;
 mod alert;
 mod audit;
 #[cfg(feature = "servers")]
@@ -29,6 +30,7 @@ mod du;
 mod exposure;
 mod find;
 mod get;
+mod group;
 mod history;
 mod hook;
 #[cfg(feature = "servers")]
@@ -202,6 +204,8 @@ async fn run_client(mut common: Common, mut command: Command) -> Result<(), Fail
         Command::Bench(bench) => bench::run(common, bench).await,
         Command::Verify(args) if args.drop_lost => drop_lost::run(common, &args).await,
         Command::Verify(_) => verify::run(common).await,
+        Command::Access(asked) => Box::pin(access::run(common, asked)).await,
+        Command::Group(action) => Box::pin(group::run(common, action)).await,
         Command::Key(key) => key::run(common, key.action).await,
         Command::Login { credential } => Box::pin(login::login(common, credential)).await,
         Command::Logout => login::logout(common).await,

@@ -21,6 +21,7 @@ pub use self::for_programs::{FormerPassword, PasswordRequest, ProgramPassword};
 pub use self::link::{INVITATION_FRAGMENT, InvitationLink};
 pub use self::list::{Child, Purpose};
 pub use self::password::{MIN_PASSWORD_CHARS, PasswordError, PasswordHash};
+use crate::groups::Groups;
 use crate::{AskError, Client, Kind, Token};
 pub use gossamer_proto::login::ChildId;
 pub use gossamer_proto::password::Protocol;
@@ -65,7 +66,13 @@ impl Client {
     }
 
     /// As [`Client::invite`], but fails with [`Kind::Condition`] if there is a key of that name, so that nobody gets another's account.
-    pub async fn invite_new(&self, invitation: &Token, grants: &[(String, Rights)]) -> Result<(), AskError> {
+    /// The new key begins in the `groups`.
+    pub async fn invite_new(
+        &self,
+        invitation: &Token,
+        grants: &[(String, Rights)],
+        groups: &[String],
+    ) -> Result<(), AskError> {
         let name = parent(invitation);
         let doing = format!("invite {name}");
         let invite = Change::Invite(child(ChildKind::Invitation, invitation, ""));
@@ -76,8 +83,8 @@ impl Client {
                 let failure = Failure::new(Code::Condition, format!("there is a key {name} already"));
                 Err(AskError::Failure { doing, failure })
             }
-            Err(error) if error.kind() == Kind::NotFound && !grants.is_empty() => {
-                self.add_key(&self.sibling(invitation), grants, None).await?;
+            Err(error) if error.kind() == Kind::NotFound && grants.len() + groups.len() > 0 => {
+                Groups(self).add_member(&self.sibling(invitation), grants, groups).await?;
                 self.change_login(doing, name, invite).await
             }
             Err(error) => Err(error),

@@ -161,7 +161,7 @@ impl Client {
         let Request { program, grants, device } = request;
         let endpoint = program.endpoint(endpoints)?.clone();
         let maker = match own.client() {
-            Some(name) => self.keys().await?.into_iter().find(|key| key.name == name),
+            Some(name) => self.find_holder(name).await?,
             None => None,
         };
         // Only owners can make keys, but everybody can have a child key. Brokers accept none.

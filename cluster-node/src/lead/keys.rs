@@ -7,14 +7,15 @@
 //! # What it does not guarantee
 //! - A key ends within some seconds after its date, and later while there is no leader, or if the clock of the leader is slow.
 
+mod groups;
 mod invalid;
 pub(super) mod logins;
 mod users;
 
 use gossamer_proto::identity::trust::Trust;
-use gossamer_proto::level;
 use gossamer_proto::limits::RPC;
 use gossamer_proto::v1::{self, Code, change_key::Change, command::Kind, outcome};
+use gossamer_proto::{group, level};
 
 use super::Lead;
 use super::clock::median_ms;
@@ -72,10 +73,16 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
         Some(Change::Login(change)) => return logins::change(lead, operation, change, term).await,
         Some(Change::CheckLogin(change)) => return logins::check(lead, operation.by, change).await,
         Some(Change::Users(change)) => return users::change(lead, operation, change, term).await,
+        Some(Change::Group(change)) => return groups::change(lead, operation, change, term).await,
         _ => {}
     }
     if matches!(kind, Kind::AdoptKey(_))
         && let Some(answer) = lacks(lead, level::MAKERS, "changing the maker of a key").await
+    {
+        return answer;
+    }
+    if matches!(&kind, Kind::AddKey(add) if add.memberships.is_some())
+        && let Some(answer) = lacks(lead, level::GROUPS, "a group").await
     {
         return answer;
     }
@@ -105,6 +112,9 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
             Code::Condition,
             format!("there is a key {name} already; choose another name, or end it first"),
         ),
+        Ok(Applied::NotFound) if group::is_name(&name) => {
+            definite(Code::NotFound, format!("there is no group {name}; `gossamer group ls` lists them"))
+        }
         Ok(Applied::NotFound) => definite(Code::NotFound, format!("there is no key {name}")),
         Ok(Applied::Denied) => definite(Code::Refused, "the right to do this was just revoked"),
         Ok(Applied::Invalid) if is_id_taken() => definite(
@@ -114,6 +124,7 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
         Ok(Applied::Invalid) if let Kind::AdoptKey(adopt) = &asked => {
             invalid::refuse_adoption(lead, by, adopt)
         }
+        Ok(Applied::Invalid) if let Some(refusal) = groups::refuse_first(lead, &asked) => refusal,
         Ok(Applied::Invalid) => definite(Code::Invalid, invalid::cause(lead, by, &asked)),
         Ok(Applied::SealAgain) => unavailable("another key was added a moment ago"),
         other => failed_change(other, &format!("the key {name} was changed")),

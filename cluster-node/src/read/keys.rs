@@ -1,5 +1,7 @@
 //! Lists keys of people and programs, their logins, and the last changes of keys, machines, settings, hooks, mirrors and the token.
 
+use std::cell::LazyCell;
+use std::collections::BTreeSet;
 use std::ops::Bound;
 
 use bytes::Bytes;
@@ -15,6 +17,7 @@ use crate::rights;
 use crate::steal::answer::{Answer, unavailable};
 use crate::storage::catalogue::Catalogue;
 use crate::storage::catalogue::client_keys::{ClientKey, ClientKeys, Missing};
+use crate::storage::catalogue::key_groups::Groups;
 use crate::storage::catalogue::links::{self, GuardedLink};
 use crate::storage::catalogue::makers::Makers;
 use crate::storage::kv::backend::BackendError;
@@ -144,25 +147,31 @@ fn passwords(clients: &ClientKeys, by: u64, name: &str) -> Answer {
     Answer::Done(outcome::Kind::Logins(v1::LoginList { keys: keys.collect() }))
 }
 
-/// Returns one page of keys. A key that does not own everything sees itself, the keys and links that it has made, and the rights of
-/// other keys in the scopes that it owns. On request, it also sees those that reach into such a scope.
+/// Returns one page of keys. A key that does not own everything sees itself, its groups, the keys and links that it has made, the rights of
+/// other keys and groups in the scopes that it owns, and the members of those groups. On request, it also sees the rights that reach into
+/// such a scope.
 fn page(clients: &ClientKeys, by: u64, from: &v1::ReadKeys) -> v1::Keys {
     let owns = |scope: &str| clients.check(by, Rights::OWN, scope).is_ok();
     let owned: Vec<&String> = from.around.iter().take(GRANTS_AT_ONCE).filter(|scope| owns(scope)).collect();
-    let reaches_in = |scope: &str| owned.iter().any(|inner| contains(scope, inner));
-    let (mut keys, mut room) = (Vec::new(), LIST_PAGE);
-    for (number, key) in clients.keys.range(from.number..) {
-        let link = key.record.link.as_deref();
-        let is_own = *number == by || key.maker() == by;
-        let link = link.map(|terms| Box::new(terms.redacted()));
-        let first = if *number == from.number { from.scope.as_str() } else { "" };
-        let (public_key, greeting, secret, salt) = Default::default();
-        let mut shown = v1::AddKey { public_key, greeting, secret, salt, link, ..key.record.clone() };
-        shown.maker_name = clients.name(key.maker()).to_owned();
+    let is_visible = |scope: &str| owns(scope) || owned.iter().any(|inner| contains(scope, inner));
+    let own_groups = clients.keys.get(&by).map_or(&[][..], |key| key.record.group_numbers());
+    let visible_groups = LazyCell::new(|| {
+        let groups = clients.keys.iter().filter(|(_, key)| key.is_group());
+        let visible = groups.filter(|(_, group)| group.grants.keys().any(|scope| is_visible(scope)));
+        visible.map(|(number, _)| *number).collect::<BTreeSet<u64>>()
+    });
+    let is_asked_for = |key: &ClientKey| from.holder.is_empty() || key.record.name == from.holder;
+    let mut keys = Vec::new();
+    let mut room = LIST_PAGE;
+    for (number, key) in clients.keys.range(from.number..).filter(|(_, key)| is_asked_for(key)) {
+        let is_own = *number == by || key.maker() == by || own_groups.contains(number);
+        let mut shown = redact(clients, key);
         shown.former_scopes.retain(|scope| is_own || owns(scope));
+        let held = (!from.holder.is_empty() && !key.is_link()).then(|| clients.list_rights(*number));
+        let first = if *number == from.number { from.scope.as_str() } else { "" };
         let after: (Bound<&str>, Bound<&str>) = (Bound::Included(first), Bound::Unbounded);
-        for (scope, rights) in key.grants.range::<str, _>(after) {
-            if !is_own && !owns(scope) && !reaches_in(scope) {
+        for (scope, rights) in held.as_ref().unwrap_or(&key.grants).range::<str, _>(after) {
+            if !is_own && !is_visible(scope) {
                 continue;
             }
             if room == 0 {
@@ -174,11 +183,27 @@ fn page(clients: &ClientKeys, by: u64, from: &v1::ReadKeys) -> v1::Keys {
             shown.withheld.extend(Makers(clients).withholds(key, scope, *rights).then(|| scope.clone()));
             room -= 1;
         }
-        if !shown.grants.is_empty() || is_own || owns(EVERYTHING) {
+        let is_in_visible_group = || key.record.group_numbers().iter().any(|it| visible_groups.contains(it));
+        if !shown.grants.is_empty() || is_own || owns(EVERYTHING) || is_in_visible_group() {
             keys.push(shown);
         }
     }
     v1::Keys { keys, ..v1::Keys::default() }
+}
+
+/// Returns a key without its secrets and grants, and with the names of its maker and its groups.
+fn redact(clients: &ClientKeys, key: &ClientKey) -> v1::AddKey {
+    let names: Vec<String> = Groups(clients).list_of(key).map(|group| group.record.name.clone()).collect();
+    v1::AddKey {
+        public_key: Bytes::new(),
+        greeting: Bytes::new(),
+        secret: String::new(),
+        salt: Bytes::new(),
+        link: key.record.link.as_deref().map(|terms| Box::new(terms.redacted())),
+        maker_name: clients.name(key.maker()).to_owned(),
+        memberships: (!names.is_empty()).then(|| Box::new(v1::Memberships { numbers: Vec::new(), names })),
+        ..key.record.clone()
+    }
 }
 
 fn contains(outer: &str, inner: &str) -> bool {

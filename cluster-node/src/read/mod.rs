@@ -4,7 +4,7 @@
 //! - this file: the loop that takes claims; `barrier.rs`: read barriers and the claims that wait for them
 //! - `serve.rs`: names, records and chunks; `belongs.rs`: which chunks a client may fetch; `list.rs`: pages of names; `watch.rs`: tickets
 //!   to follow changes; `past.rs`: old records; `settings.rs`, `keys.rs`; `direct.rs`: tickets of other nodes; `usage.rs`: quotas
-//! - `absent.rs`: why chunks do not come
+//! - `absent.rs`: why chunks do not come; `access/`: who has access to a place
 //! - `look_up.rs`: names and changes for mounts; `folder_times.rs`: the times of their folders
 //!
 //! # Invariants
@@ -17,6 +17,7 @@
 //! - Chunks named in a ticket may be gone when they are fetched: the second `Collect` after a file's removal frees its chunks.
 
 mod absent;
+mod access;
 mod barrier;
 mod belongs;
 mod direct;
@@ -221,6 +222,7 @@ impl Server {
             task::Kind::Serve(serve) => return self.serve(by, serve),
             task::Kind::List(list) => list::list(&self.node.catalogue, by, list),
             task::Kind::ReadPublished(read) => list::published(&self.node.catalogue, read),
+            task::Kind::ReadAccess(read) => access::answer(&self.node, by, read),
             task::Kind::LookUp(task) => self.look_up(by, task),
             task::Kind::Watch(watch) => self.watch(watch),
             task::Kind::ReadLogins(read) => keys::logins(&self.node.catalogue, by, read),

@@ -22,11 +22,8 @@ pub(super) fn settings(catalogue: &Catalogue, in_effect: &Settings) -> Answer {
     let text = |setting: TextSetting| {
         let text = catalogue.text(setting);
         let set = !text.is_empty();
-        // An upgraded cluster keeps the former default, until a gateway has found out whether anything depends on it.
-        let is_undecided =
-            setting == TextSetting::S3PublicAcls && !set && catalogue.founded_at() < level::CLOSED_ACLS;
         let text = match setting.entry().value.secrecy {
-            _ if is_undecided => ON.to_owned(),
+            _ if setting == TextSetting::S3PublicAcls && are_acls_undecided(catalogue) => ON.to_owned(),
             Secrecy::Public => in_effect.get(setting).to_owned(),
             Secrecy::Password => without_password(&text),
             Secrecy::Secret => String::new(),
@@ -35,6 +32,16 @@ pub(super) fn settings(catalogue: &Catalogue, in_effect: &Settings) -> Answer {
     };
     let settings = Setting::ALL.into_iter().map(number).chain(TextSetting::ALL.into_iter().map(text));
     Answer::Done(outcome::Kind::Settings(v1::SettingValues { settings: settings.collect() }))
+}
+
+/// An upgraded cluster keeps the former default of `s3-public-acls`, until a gateway has found out whether anything depends on it.
+fn are_acls_undecided(catalogue: &Catalogue) -> bool {
+    catalogue.text(TextSetting::S3PublicAcls).is_empty() && catalogue.founded_at() < level::CLOSED_ACLS
+}
+
+/// Whether gateways obey public access control lists.
+pub(super) fn obeys_acls(catalogue: &Catalogue) -> bool {
+    are_acls_undecided(catalogue) || catalogue.text(TextSetting::S3PublicAcls) == ON
 }
 
 /// Returns the root certificates. The caller has passed a read barrier.

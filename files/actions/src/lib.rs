@@ -6,6 +6,7 @@
 //! - [`folder`]: makes an empty one; [`other_name`]: what to call something whose name is taken
 //! - `names`: reads many names; `clash`: finds files that would have the name of a folder; [`condition`]: checks one for a dry run
 //! - [`health`], [`quota`], [`settings`], [`rights`]: the texts that people read about the cluster, and the input that they type
+//! - [`access`]: who can do what in a place, why, and what ends it
 //! - [`alerts`]: adds, lists and tests their receivers, and mutes concerns
 //! - [`smb_setup`], [`webdav_setup`]: what a person is told with a new password for programs
 //! - [`text`]: names, sizes and durations, as they are typed and shown; [`look_alike`]: names that look like a missing one
@@ -18,6 +19,7 @@
 //! # What it does not guarantee
 //! - A run is not atomic, unless it moves one folder in one step.
 
+pub mod access;
 pub mod alerts;
 mod clash;
 pub mod condition;

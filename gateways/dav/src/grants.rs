@@ -15,7 +15,7 @@ impl Grants {
     /// A password cannot list keys, not even its own, so this takes a member.
     pub(crate) async fn read(member: &Client, person: Option<&str>) -> Result<Grants, Refusal> {
         let Some(person) = person else { return Ok(Grants(vec![(EVERYTHING.to_owned(), Rights::OWN)])) };
-        let key = Box::pin(member.keys()).await?.into_iter().find(|key| key.name == person);
+        let key = Box::pin(member.find_holder(person)).await?;
         let all = key.into_iter().flat_map(|key| key.grants);
         Ok(Grants(all.filter(|(scope, _)| topics_of(scope).is_none()).collect()))
     }

@@ -1,5 +1,6 @@
 /** What a user may do with a folder, with a selection in it, and with one of its files. */
 
+import { showAccess } from './access.js';
 import { newFolder, remove, rename } from './change.js';
 import { deleted } from './deleted.js';
 import { download, downloadSelection } from './download.js';
@@ -37,6 +38,7 @@ export function forFolder(folder) {
     mayWrite && mayRead && { label: 'Deleted files', act: () => deleted(folder.prefix, reload), style: '.quiet', shown: 'roomy' },
     mayRead && { label: 'As it was', act: () => chooseMoment(folder.prefix, reload), style: '.quiet', shown: 'roomy' },
     mayListLinks() && { label: 'Links', act: links, style: '.quiet', shown: 'roomy' },
+    may('own', folder.prefix || '/') && { label: 'Access', act: () => showAccess(folder.prefix), style: '.quiet', shown: 'roomy' },
     mayRead && { label: isGrid ? 'List' : 'Grid', act: () => folder.switchLayout(), style: '.quiet.switcher', icon: isGrid ? 'list' : 'grid' },
   ]);
 }
@@ -68,6 +70,7 @@ export function forItem(folder, item) {
   return allowed([
     { label: 'Download', act: () => download(item.name) },
     mayLink(item.name) && { label: 'Get a link', act: () => linkTo(item.name) },
+    may('own', item.name) && { label: 'Who has access', act: () => showAccess(item.name) },
     !item.folder && { label: 'Versions', act: () => versions(item.name, () => folder.reload()) },
     mayWrite && { label: 'Rename', act: () => rename(item, changed) },
     mayAnywhere('write') && { label: 'Copy', act: () => transfer('copy', [item], folder.prefix, changed) },

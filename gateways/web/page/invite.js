@@ -3,26 +3,43 @@
 import { ask as request } from './api.js';
 import { ask, open } from './dialog.js';
 import { coded, copyable, el } from './elements.js';
+import { choiceFields } from './groups.js';
 import { qrCode } from './qr.js';
 import { rightsFields } from './rights.js';
 import { spelledField } from './spelling.js';
 
-/** @typedef {{url: string, trust_url: ?string, fingerprints: string[], warning: ?string, svg: string, size: number}} Link */
+/** @typedef {{url: string, trust_url: ?string, fingerprints: string[], warning: ?string, notes: string[], svg: string, size: number}} Link */
 
 /**
  * @param {?string} known the name of a key, or null for a new person
+ * @param {string[]} groups those that a new person can join
  * @param {() => void} done
  */
-export function invite(known, done) {
+export function invite(known, groups, done) {
   const name = spelledField('key', { label: 'For whom', help: 'The name with which they sign in, such as Anna.' });
   const { fields, value } = rightsFields('files/');
+  const joined = choiceFields('Groups', groups, []);
+  /** @type {HTMLFieldSetElement} */
+  const own = el('fieldset', {}, fields);
+  /** @type {HTMLInputElement} */
+  const hasOwn = el('input', { type: 'checkbox', checked: groups.length === 0, onchange: () => showOwn() });
+  // While they are hidden, the required fields are disabled, or they would block the form unseen.
+  const showOwn = () => {
+    own.hidden = !hasOwn.checked;
+    own.disabled = own.hidden;
+  };
+  showOwn();
+  /** @type {HTMLInputElement} */
+  const home = el('input', { type: 'checkbox' });
+  const choices = [joined.element, el('label.check', {}, home, 'A private space in home/'), el('label.check', {}, hasOwn, 'Rights of their own'), own];
+  const readChoices = () => ({ groups: joined.value(), home: home.checked, ...(hasOwn.checked ? value() : {}) });
   const { dialog } = ask({
     title: `Invite ${known ?? 'a person'}`, button: 'Make the link',
     content: known
       ? [el('p', {}, `Whoever opens the link chooses a new password for ${known}. That ends the former password and its sessions.`)]
-      : [name.element, fields],
+      : [name.element, choices],
     act: async () => {
-      const asked = known ? { name: known, reset: true } : { name: await name.value(), ...value() };
+      const asked = known ? { name: known, reset: true } : { name: await name.value(), ...readChoices() };
       const link = await request('POST', '/api/invitations', asked);
       dialog.close();
       show(asked.name, link);
@@ -40,6 +57,7 @@ function show(name, link) {
     el('p', {}, 'It works once, within 7 days, and is shown only once.'),
     copyable(link.url, 'The link of the invitation'),
     qrCode(link, 'The same as a QR code'),
+    link.notes.map((note) => el('p', { role: 'note' }, coded(note))),
     link.warning && el('p.error', {}, coded(link.warning)),
     link.trust_url && el('p.soft', {}, `A new device first gets the cluster’s certificate at ${link.trust_url}. It has to show this fingerprint:`),
     link.fingerprints.map((fingerprint) => el('p.fingerprint', {}, el('code', {}, fingerprint))),

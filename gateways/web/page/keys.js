@@ -5,6 +5,7 @@ import { placeField } from './chooser.js';
 import { ask, field, open } from './dialog.js';
 import { coded, copyable, el } from './elements.js';
 import { last, moment } from './format.js';
+import { addGroup, changeMembers, listMembers } from './groups.js';
 import { invite } from './invite.js';
 import { describeLink } from './links.js';
 import { may, session } from './session.js';
@@ -18,28 +19,34 @@ const RIGHTS = [
 
 export function show(main) {
   const reading = () => el('ul.lines', {}, el('li', {}, 'Reading …'));
-  const [people, programs, links] = [reading(), reading(), reading()];
+  const [people, groups, programs, links] = [reading(), reading(), reading(), reading()];
+  let keys = [];
+  const listGroups = () => keys.filter(({ holder }) => holder === 'group').map(({ name }) => name);
   const draw = async () => {
     try {
-      const keys = await request('GET', '/api/keys');
+      keys = await request('GET', '/api/keys');
       const fill = (list, holders, none) => {
         const some = keys.filter(({ holder }) => holders.includes(holder));
-        list.replaceChildren(...some.length ? some.map((key) => line(key, draw)) : [el('li.soft', {}, none)]);
+        list.replaceChildren(...some.length ? some.map((key) => line(key, keys, draw)) : [el('li.soft', {}, none)]);
         return some.length;
       };
       fill(people, ['person', 'invited'], 'Nobody yet.');
+      fill(groups, ['group'], 'There are none yet.');
       fill(programs, ['program'], 'There are none yet. Make one for each program that needs files, and keep the token for yourself.');
       links.parentElement.hidden = !fill(links, ['link'], '');
     } catch (problem) {
       people.replaceChildren(el('li.error', { role: 'alert' }, problem.message));
+      groups.replaceChildren();
       programs.replaceChildren();
     }
   };
   const section = (id, title, button, help, list) => el('section.keys', { 'aria-labelledby': id, hidden: list === links },
     el('div.heading', {}, el('h2', { id }, title), button), el('p.soft', {}, help), list);
   main.append(
-    section('people', 'People', may('own', '/') && el('button.primary', { type: 'button', onclick: () => invite(null, draw) }, 'Invite a person'),
+    section('people', 'People', may('own', '/') && el('button.primary', { type: 'button', onclick: () => invite(null, listGroups(), draw) }, 'Invite a person'),
       'They sign in with their name and a password.', people),
+    section('groups', 'Groups', may('own', '/') && el('button', { type: 'button', onclick: () => addGroup(keys, draw) }, 'New group'),
+      'The rights of a group add to those of its members.', groups),
     section('keys', 'Keys for programs', el('button', { type: 'button', onclick: () => add(draw) }, 'New key'),
       'A key gives access to selected folders. Use it in place of the token, or to sign in here.', programs),
     section('links', 'Links', null, 'Anyone with a share link can open one file or folder, or upload into a folder.', links));
@@ -51,25 +58,29 @@ function rights(key) {
   const places = (right) => (key[right] ?? []).filter((place) => right === 'own' || !key.own.includes(place));
   const mark = (place) => (key.asleep.includes(place) && ' (asleep)') || (key.gone.includes(place) && ' (not there)') || '';
   const named = (place) => (place === '/' ? 'everything' : place + mark(place)) + (key.withheld.includes(place) ? ' (limited by its maker)' : '');
-  return RIGHTS.filter(([right]) => places(right).length).map(([right]) => `${right}s ${places(right).map(named).join(', ')}`).join(' · ') || 'may do nothing';
+  return RIGHTS.filter(([right]) => places(right).length).map(([right]) => `${right}s ${places(right).map(named).join(', ')}`).join(' · ') || (key.groups.length ? 'has no rights of its own' : 'may do nothing');
 }
 
 /**
- * @param {{name: string, link: ?{name: string}}} key
+ * @param {{name: string, holder: string, link: ?{name: string}}} key
  * @returns {string}
  */
 function describeKey(key) {
+  if (key.holder === 'group') return `group ${key.name}`;
   return key.link ? `link to ${last(key.link.name)}` : `key ${key.name}`;
 }
 
-function line(key, done) {
+function line(key, keys, done) {
+  const joined = key.groups.length ? ` · in ${key.groups.join(', ')}` : '';
+  const members = key.holder === 'group' ? ` · members: ${listMembers(keys, key.name).join(', ') || 'none'}` : '';
   const until = key.until ? ` · until ${moment(Date.parse(key.until))}` : '';
   const maker = key.maker ? ` · by ${key.maker}` : '';
   const badge = key.holder === 'invited' && el('span.badge', {}, 'invited');
-  return el('li', {}, key.link ? describeLink(key.link) : el('div', {}, el('b', {}, key.name), badge, el('p.soft', {}, rights(key) + until + maker)),
+  return el('li', {}, key.link ? describeLink(key.link) : el('div', {}, el('b', {}, key.name), badge, el('p.soft', {}, rights(key) + until + maker + joined + members)),
     el('div.buttons', {},
-      may('own', '/') && !/^(link-|@)/.test(key.name) && el('button', { type: 'button', 'aria-label': `Invite ${key.name} to choose a password`, onclick: () => invite(key.name, done) },
+      may('own', '/') && !/^(link-|@)/.test(key.name) && el('button', { type: 'button', 'aria-label': `Invite ${key.name} to choose a password`, onclick: () => invite(key.name, [], done) },
         key.holder === 'program' ? 'Invite' : 'Invite again'),
+      key.holder === 'group' && may('own', '/') && el('button', { type: 'button', 'aria-label': `Members of ${key.name}`, onclick: () => changeMembers(keys, key.name, done) }, 'Members'),
       !key.link && el('button', { type: 'button', 'aria-label': `Change what ${key.name} may do`, onclick: () => change(key, done) }, 'Change'),
       key.maker && ![key.maker, key.name].includes(session.name) && el('button', { type: 'button', 'aria-label': `Adopt the ${describeKey(key)}`, onclick: () => adopt(key, done) }, 'Adopt'),
       el('button', { type: 'button', 'aria-label': `End the ${describeKey(key)}`, onclick: () => end(key, done) }, 'End')));
@@ -164,10 +175,14 @@ function adopt(key, done) {
 }
 
 function end(key, done) {
+  const [kind, effect] = {
+    link: ['link', 'It stops working at once.'],
+    group: ['group', 'Its members lose its rights immediately.'],
+  }[key.link || key.holder === 'group' ? key.holder : ''] ?? ['key', 'Everyone who uses it is signed out immediately.'];
   ask({
-    title: `End the ${describeKey(key)}?`, button: key.link ? 'End the link' : 'End the key', danger: true,
+    title: `End the ${describeKey(key)}?`, button: `End the ${kind}`, danger: true,
     content: [
-      el('p', {}, key.link ? 'It stops working at once.' : 'Everyone who uses it is signed out immediately.', ' The files that were stored with it stay.'),
+      el('p', {}, effect, ' The files that were stored with it stay.'),
       key.dependents.length > 0 && el('p', {}, `These keys and links end with it, unless you adopt them first: ${key.dependents.join(', ')}.`),
     ],
     act: async () => {

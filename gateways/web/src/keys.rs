@@ -9,6 +9,7 @@ use gossamer_actions::text::name::shown;
 use gossamer_client::KeyInfo;
 use gossamer_client::link::KEY_PREFIX;
 use gossamer_client::logins::Purpose;
+use gossamer_proto::group;
 use gossamer_proto::identity::token::Token;
 use gossamer_proto::rights::Rights;
 use gossamer_proto::transport::channel::Body;
@@ -60,6 +61,8 @@ struct KeyResponse {
     withheld: Vec<String>,
     /// The keys and links that end with it.
     dependents: Vec<String>,
+    /// The groups whose rights add to these.
+    groups: Vec<String>,
 }
 
 /// The answer to a change after which access has not ended as it was meant to.
@@ -81,12 +84,17 @@ enum Holder {
     /// It has an invitation, and no password yet.
     Invited,
     Link,
+    Group,
     Program,
 }
 
 impl KeyResponse {
     fn of(key: KeyInfo, people: &BTreeMap<String, Holder>, all: &[KeyInfo]) -> Self {
-        let other = if key.name.starts_with(KEY_PREFIX) { Holder::Link } else { Holder::Program };
+        let other = match &key.name {
+            name if name.starts_with(KEY_PREFIX) => Holder::Link,
+            name if group::is_name(name) => Holder::Group,
+            _ => Holder::Program,
+        };
         let with = |needed: Rights| {
             let scopes = key.grants.iter().filter(|(_, rights)| rights.has(needed)).map(|(scope, _)| scope);
             scopes.map(|scope| shown(scope).to_owned()).collect()
@@ -101,6 +109,7 @@ impl KeyResponse {
             until: key.until_ms.map(gossamer_client::json::time),
             dependents: list_dependents(all, &key.name),
             maker: key.maker,
+            groups: key.groups,
             withheld: key.withheld.iter().map(|scope| shown(scope).to_owned()).collect(),
             name: key.name,
             asleep: key.asleep,

@@ -12,7 +12,7 @@
 //!   file at any machine; `links`: a file or folder for somebody without a key
 //! - `names`: proposes names to the page; `opened`: the host that addresses for others get
 //! - `websocket`: hands MQTT clients to the machine's broker; `dav`: hands WebDAV to its gateway
-//! - `alerts`, `applications`, `topics`, `settings`, `keys`, `connect`, `join`, `qr`: the rest
+//! - `access`, `alerts`, `applications`, `topics`, `settings`, `keys`, `groups`, `connect`, `join`, `qr`: the rest
 //! - `answer`, `html`, `refusal`, `body`: what goes back and comes in; `request_log`: what is logged
 //!
 //! # Invariants
@@ -24,6 +24,7 @@
 //! # What it does not guarantee
 //! - Without a certificate, the network sees what browsers of other machines are shown.
 
+mod access;
 mod alerts;
 mod answer;
 mod applications;
@@ -35,6 +36,7 @@ mod connect;
 mod cookie;
 mod dav;
 mod files;
+mod groups;
 mod guard;
 mod history;
 mod html;

@@ -31,7 +31,7 @@ use crate::refusal::{Refusal, RefusalKind};
 use crate::request_log::LoggedRequest;
 use crate::revocable::ForToken;
 use crate::session::Session;
-use crate::{alerts, applications, assets, names};
+use crate::{access, alerts, applications, assets, groups, names};
 use crate::{dav, websocket};
 
 /// A request without its body.
@@ -299,6 +299,10 @@ impl Page {
             }
             ("GET", "/api/applications") => applications::list(client).await,
             ("GET", "/api/settings") => self.settings(session).await,
+            ("GET", "/api/access") => Box::pin(access::list(client, call.query("name"))).await,
+            ("POST", "/api/groups") => {
+                Box::pin(groups::change(client, self.read_body(call, body).await?)).await
+            }
             ("GET", "/api/keys") => self.keys(session).await,
             ("POST", "/api/keys") => self.make_key(session, self.read_body(call, body).await?).await,
             ("POST", "/api/invitations") => {

@@ -122,11 +122,10 @@ impl Session {
     async fn info(&self) -> Result<Option<KeyInfo>, Refusal> {
         let Some(name) = self.key.as_ref().and_then(Token::client) else { return Ok(None) };
         let ended = || signed_out("the cluster does not know this key: it has ended");
-        let keys = self.client.keys().await;
-        let keys =
-            keys.map_err(|error| if error.kind() == Kind::Refused { ended() } else { error.into() })?;
+        let key = self.client.find_holder(name).await;
+        let key = key.map_err(|error| if error.kind() == Kind::Refused { ended() } else { error.into() })?;
         // Every key sees itself.
-        keys.into_iter().find(|key| key.name == name).map(Some).ok_or_else(ended)
+        key.map(Some).ok_or_else(ended)
     }
 }
 

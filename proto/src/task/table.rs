@@ -167,6 +167,7 @@ declare_tasks! {
         ReadPast(_)              => NoOperation, NoGuests,   AfterRestore,  Need::Nothing;
         ReadHistory(_)           => NoOperation, NoGuests,   DuringRestore, Need::Nothing;
         ReadPublished(task)      => NoOperation, NoGuests,   AfterRestore,  need_folder_of(&task.prefix);
+        ReadAccess(_)            => NoOperation, NoGuests,   AfterRestore,  Need::Nothing;
         ReadKeys(_)              => NoOperation, NoGuests,   DuringRestore, Need::Nothing;
         ReadLogins(_)            => NoOperation, NoGuests,   DuringRestore, Need::Nothing;
         ReadRoots(_)             => NoOperation, NoGuests,   DuringRestore, Need::Nothing;
@@ -256,7 +257,7 @@ mod tests {
     fn recorded_answers() {
         assert_eq!(
             name_all(|task| task.queue() == Queue::ReadQueue),
-            "List LookUp Read ReadBackups ReadHistory ReadKeys ReadLogins ReadMany ReadNeighbours ReadNotes \
+            "List LookUp Read ReadAccess ReadBackups ReadHistory ReadKeys ReadLogins ReadMany ReadNeighbours ReadNotes \
              ReadPast ReadPublished ReadRoots ReadSettings Serve Watch"
         );
         assert_eq!(
@@ -277,7 +278,7 @@ mod tests {
         );
         assert_eq!(
             name_all(|task| matches!(task.terms().need, Need::Nothing)),
-            "Ping PutMany ReadHistory ReadKeys ReadLogins ReadMany ReadMounts ReadPast ReadRoots \
+            "Ping PutMany ReadAccess ReadHistory ReadKeys ReadLogins ReadMany ReadMounts ReadPast ReadRoots \
              ReadShares ReadSubscriptions RenewMount Serve Transact"
         );
     }

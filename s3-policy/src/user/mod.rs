@@ -1,12 +1,14 @@
 //! The policies of users, of access keys and of temporary credentials. They have the language of bucket policies, but name no principal, and
 //! can allow everything.
 
+mod canned;
 mod names;
 #[cfg(test)]
 mod tests;
 
 use gossamer_proto::level;
 
+pub use self::canned::find_document;
 use super::PolicyError::{self, Malformed, Unsupported};
 use super::json::{Fields, Json};
 use super::statement::{Patterns, Principal, Statement};

@@ -13,10 +13,12 @@ use gossamer_records::rights::{
     self, ANONYMOUS, ANONYMOUS_NAME, EVERYTHING, GUESTS, GUESTS_NAME, MEMBER, Rights,
 };
 use gossamer_records::v1::{self, command::Kind, history_change, subscription::Target};
-use gossamer_records::{level, link, subscription};
+use gossamer_records::{group, level, link, subscription};
 
+use super::key_groups::{GroupGrants, Groups};
 use super::links::{self, GuardedLink};
 use super::makers::Makers;
+use super::reasons::Reasons;
 pub use super::rows::client_key::Sleep;
 use super::rows::{client_key, globals};
 use super::users::{UserRows, Users};
@@ -37,13 +39,18 @@ pub struct ClientKey {
 
 impl ClientKey {
     /// Whether it is the key of a link.
-    pub(super) fn is_link(&self) -> bool {
+    pub fn is_link(&self) -> bool {
         link::id_of(&self.record.name).is_some()
     }
 
     /// Whether it is a [user](gossamer_records::user).
     pub fn is_user(&self) -> bool {
         self.record.user.is_some()
+    }
+
+    /// Whether it is a [group].
+    pub fn is_group(&self) -> bool {
+        group::is_name(&self.record.name)
     }
 
     /// Returns the number of the key with which it ends, or [`MEMBER`].
@@ -64,25 +71,20 @@ impl ClientKey {
             .map(|(scope, _)| scope)
     }
 
-    /// Returns what the key was granted for a file, or everywhere in a scope. Its maker may allow less.
-    pub fn rights(&self, name: &str) -> Rights {
-        if self.is_user() && name != EVERYTHING && rights::topics_of(name).is_none() {
-            return Rights::OWN;
-        }
+    /// Returns its own grants that hold for a file, or everywhere in a scope.
+    pub(super) fn list_grants_around<'a>(&'a self, name: &'a str) -> impl Iterator<Item = (&'a str, Rights)> {
         let awake = rights::scopes_of(name).filter(|scope| !self.asleep.contains_key(*scope));
-        let granted = awake.filter_map(|scope| self.grants.get(scope));
-        granted.fold(Rights::NONE, |all, some| all | *some)
+        awake.filter_map(|scope| Some((scope, *self.grants.get(scope)?)))
     }
 
-    /// Returns the scopes that begin with `prefix` and in which the key has these rights, sorted.
-    fn scopes_with<'a>(&'a self, needed: Rights, prefix: &str) -> impl Iterator<Item = &'a str> {
+    /// Returns its own grants whose scopes begin with `prefix`, sorted.
+    fn list_grants_below<'a>(&'a self, prefix: &str) -> impl Iterator<Item = (&'a str, Rights)> {
         let from: (Bound<&str>, Bound<&str>) = (Bound::Included(prefix), Bound::Unbounded);
-        let scopes =
+        let grants =
             self.grants.range::<str, _>(from).take_while(move |(scope, _)| scope.starts_with(prefix));
-        scopes
+        grants
             .filter(|(scope, _)| !self.asleep.contains_key(*scope))
-            .filter(move |(scope, rights)| rights.has(needed) || self.rights(scope).has(needed))
-            .map(|(scope, _)| scope.as_str())
+            .map(|(scope, rights)| (scope.as_str(), *rights))
     }
 }
 
@@ -104,6 +106,8 @@ pub struct ClientKeys {
     pub user_rows: UserRows,
     /// The numbers of the links to each file and folder, which every write looks up.
     links: BTreeMap<String, BTreeSet<u64>>,
+    /// Shared, because every change of a key copies this struct.
+    pub(super) group_grants: Arc<GroupGrants>,
     /// Whether the cluster is below [`level::CLOSED_DEFAULTS`].
     pub(super) has_open_defaults: bool,
 }
@@ -156,11 +160,17 @@ impl ClientKeys {
         for name in key.linked_names() {
             self.links.entry(name.clone()).or_default().insert(number);
         }
+        if key.is_group() {
+            Arc::make_mut(&mut self.group_grants).insert(number, &key);
+        }
         self.keys.insert(number, Arc::new(key));
     }
 
     pub(super) fn remove(&mut self, number: u64) {
         let Some(key) = self.keys.remove(&number) else { return };
+        if key.is_group() {
+            Arc::make_mut(&mut self.group_grants).remove(number, &key);
+        }
         for name in key.linked_names() {
             if self.links.get_mut(name).is_some_and(|links| links.remove(&number) && links.is_empty()) {
                 self.links.remove(name);
@@ -181,7 +191,7 @@ impl ClientKeys {
     }
 
     /// Returns the key whose grants a requester has. That of an upload link allows less than it says, and that of a suspended link nothing.
-    fn find_granted(&self, by: u64) -> Option<&Arc<ClientKey>> {
+    pub(super) fn find_granted(&self, by: u64) -> Option<&Arc<ClientKey>> {
         let is_withheld = |link: GuardedLink<'_>| link.takes_uploads() || link.is_suspended();
         self.of_requester(by)
             .filter(|key| key.record.link.is_none() || !GuardedLink::find(self, by).is_some_and(is_withheld))
@@ -189,7 +199,7 @@ impl ClientKeys {
 
     /// Returns what a requester may do with a file, or everywhere in a scope.
     pub fn rights(&self, by: u64, name: &str) -> Rights {
-        let of_key = |key: &ClientKey| key.rights(name) & Makers(self).find_limit(key, name);
+        let of_key = |key: &ClientKey| Reasons(self).sum(key, name) & Makers(self).find_limit(key, name);
         match self.find_granted(by) {
             _ if by == MEMBER => Rights::OWN,
             Some(key) if Protocol::of_requester(by).is_some() => of_key(key).without_owning(),
@@ -204,7 +214,12 @@ impl ClientKeys {
 
     /// Returns the scopes that begin with `prefix` and in which a requester has these rights, in no order. A maker that has only a part of
     /// a scope leaves that part.
-    fn find_scopes<'a>(&'a self, by: u64, needed: Rights, prefix: &str) -> impl Iterator<Item = &'a str> {
+    pub(super) fn find_scopes<'a>(
+        &'a self,
+        by: u64,
+        needed: Rights,
+        prefix: &str,
+    ) -> impl Iterator<Item = &'a str> {
         let key = self.find_granted(by).map(Arc::as_ref);
         let limited = key.filter(|key| key.record.maker != MEMBER);
         let makers = limited.into_iter().flat_map(|key| Makers(self).list_above(key));
@@ -212,7 +227,14 @@ impl ClientKeys {
             let has_rights = |rights: Rights| rights != Rights::NONE && rights.has(needed);
             limited.is_none() || has_rights(self.rights(by, scope))
         };
-        key.into_iter().chain(makers).flat_map(move |key| key.scopes_with(needed, prefix)).filter(is_allowed)
+        let list_granted = move |key: &'a ClientKey| {
+            let grants = Groups(self).list_with(key).flat_map(move |holder| holder.list_grants_below(prefix));
+            let suffices = move |(scope, rights): &(&str, Rights)| {
+                rights.has(needed) || Reasons(self).sum(key, scope).has(needed)
+            };
+            grants.filter(suffices).map(|(scope, _)| scope)
+        };
+        key.into_iter().chain(makers).flat_map(list_granted).filter(is_allowed)
     }
 
     /// Returns what a key may do now, by scope.
@@ -289,6 +311,8 @@ impl ClientKeys {
         };
         let owns_key = |name: &str| match self.named(name) {
             // The refusal names no scope, because the requester may not know where else the key has rights.
+            // Whoever ends a key ends its memberships, and those of a group are not the business of the owners of its folders.
+            Some((_, key)) if key.is_group() || key.record.memberships.is_some() => owns(EVERYTHING),
             Some((_, key)) if !key.grants.is_empty() => {
                 let owns_all = key.grants.keys().try_for_each(|scope| owns(scope));
                 owns_all.map_err(|_| Missing::Rights(Rights::OWN, EVERYTHING.to_owned()))
@@ -301,6 +325,7 @@ impl ClientKeys {
             | Kind::GrantKey(_)
             | Kind::EndKey(_)
             | Kind::AdoptKey(_)
+            | Kind::ChangeGroup(_)
             | Kind::ChangeLogin(_)
             | Kind::Subscribe(_)
                 if Users(self).contain(by) =>
@@ -317,6 +342,8 @@ impl ClientKeys {
                 changes.try_for_each(|change| self.judge(by, change))
             }
             Kind::CopyFile(copy) => self.check_copy(by, &copy.from, &copy.to, copy.remove),
+            Kind::ChangeGroup(_) => owns(EVERYTHING),
+            Kind::AddKey(add) if add.memberships.is_some() => owns(EVERYTHING),
             Kind::AddKey(add) if add.link.is_some() => links::check_maker(self, by, &add.grants),
             Kind::GrantKey(grant) if has_made(&grant.name) => links::check_maker(self, by, &grant.grants),
             Kind::EndKey(end) if self.named(&end.name).is_some_and(|(_, key)| key.maker() == by) => Ok(()),
@@ -440,7 +467,8 @@ impl ClientKeys {
     /// Returns the names of the keys that may grant and revoke rights in a scope.
     pub fn owners(&self, scope: &str) -> impl Iterator<Item = &str> {
         let owns = move |number: u64| self.rights(number, scope).has(Rights::OWN);
-        let owners = self.keys.iter().filter(move |(number, key)| !key.is_user() && owns(**number));
+        let owners =
+            self.keys.iter().filter(move |(number, key)| !key.is_user() && !key.is_group() && owns(**number));
         owners.map(|(_, key)| key.record.name.as_str())
     }
 

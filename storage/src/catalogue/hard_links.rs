@@ -28,6 +28,15 @@ pub struct IndirectPage {
     pub next: Option<String>,
 }
 
+/// A page of the files in a scope that also have names outside it.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct OutsidePage {
+    /// Each name in the scope, with those outside.
+    pub files: Vec<(String, Vec<String>)>,
+    /// The last name that was looked at, if there may be more.
+    pub next: Option<String>,
+}
+
 impl HardLinks<'_> {
     /// Returns the number of names of the file with this current record, if it has a link id.
     pub fn describe(&self, record: &v1::FileRecord) -> Result<Option<v1::LinkedFile>, BackendError> {
@@ -68,6 +77,21 @@ impl HardLinks<'_> {
             names.extend(is_readable.then_some(name));
         }
         Ok(IndirectPage { names, next })
+    }
+
+    /// Looks among the names of a scope that follow `after` for files that also have names outside it.
+    pub fn find_outside(&self, scope: &str, after: &str) -> Result<OutsidePage, BackendError> {
+        let searched = self.read(|txn| hard_link::list(txn, scope, after, SEARCHED_NAMES))?;
+        let next = searched.get(SEARCHED_NAMES - 1).map(|(name, _)| name.clone());
+        let mut files = Vec::new();
+        for (name, id) in searched.into_iter().filter(|(name, _)| rights::contains(scope, name)) {
+            let mut outside = self.list_names(id)?;
+            outside.retain(|other| !rights::contains(scope, other));
+            if !outside.is_empty() {
+                files.push((name, outside));
+            }
+        }
+        Ok(OutsidePage { files, next })
     }
 
     /// Returns what a listing shows of a current record. The caller has locked the rows against replacement.

@@ -13,6 +13,7 @@ use gossamer_records::v1::{self, command::Kind};
 
 use super::Catalogue;
 use super::client_keys::{ClientKey, ClientKeys, Missing};
+use super::reasons::Reasons;
 use super::rows::link_use;
 use crate::kv::backend::BackendError;
 use crate::kv::transaction::Transaction;
@@ -56,8 +57,9 @@ impl<'a> GuardedLink<'a> {
             return !self.could_be_made();
         }
         let maker = self.clients.keys.get(&self.terms.maker);
-        let is_backed =
-            |(scope, rights): (&String, &Rights)| maker.is_some_and(|it| it.rights(scope).has(*rights));
+        let is_backed = |(scope, rights): (&String, &Rights)| {
+            maker.is_some_and(|maker| Reasons(self.clients).sum(maker, scope).has(*rights))
+        };
         self.terms.maker != MEMBER && !self.key.grants.iter().all(is_backed)
     }
 
@@ -67,7 +69,7 @@ impl<'a> GuardedLink<'a> {
     }
 
     /// Returns the folder in which it may create names now.
-    pub(super) fn upload_folder(self) -> Option<&'a str> {
+    pub fn upload_folder(self) -> Option<&'a str> {
         let folder = self.key.grants.keys().next().map(String::as_str);
         folder.filter(|_| self.takes_uploads() && !self.is_suspended())
     }

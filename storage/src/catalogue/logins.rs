@@ -40,7 +40,7 @@ pub enum Refusal {
     HasPassword(Protocol),
     /// This protocol needs the name of the key for itself.
     ReservedName(Protocol),
-    /// The key is that of a link or a user.
+    /// The key is that of a link, a user or a group.
     NoPerson,
     /// No correct program sends this.
     Malformed,
@@ -92,7 +92,7 @@ pub fn changed(access: &Access, command: &v1::ChangeLogin) -> Result<(u64, v1::L
     let missing = if matches!(change, Change::Accept(_)) { Refusal::NoInvitation } else { Refusal::NoKey };
     let (number, key) =
         access.clients.named(&command.name).filter(|(number, _)| *number != GUESTS).ok_or(missing)?;
-    if key.record.link.is_some() || key.is_user() {
+    if key.record.link.is_some() || key.is_user() || key.is_group() {
         return Err(Refusal::NoPerson);
     }
     let mut edit = Edit { access, number, logins: key.logins.clone(), now_ms: command.now_ms };

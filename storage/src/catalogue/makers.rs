@@ -75,10 +75,10 @@ impl<'a> Makers<'a> {
         let is_invited = key.logins.children.iter().any(|child| child.kind() == ChildKind::Invitation);
         let is_person = is_invited || key.logins.password.is_some();
         let maker = if adopt.maker.is_empty() { by } else { find(&adopt.maker)?.0 };
-        if number == GUESTS || key.is_user() || (is_person && maker != MEMBER) {
+        if number == GUESTS || key.is_user() || key.is_group() || (is_person && maker != MEMBER) {
             return Err(Refusal::HasNoMaker(adopt.name.clone()));
         }
-        let makes_nothing = |key: &ClientKey| key.is_user() || key.is_link();
+        let makes_nothing = |key: &ClientKey| key.is_user() || key.is_link() || key.is_group();
         if maker == GUESTS || self.0.keys.get(&maker).is_some_and(|key| makes_nothing(key)) {
             return Err(Refusal::MakesNothing(self.0.name(maker).to_owned()));
         }

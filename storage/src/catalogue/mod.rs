@@ -5,7 +5,7 @@
 //! - `rows`: keys and values of every kind of row
 //! - `apply`: applies committed entries, one file per command
 //! - [`access`]: how the members recognize each other; [`client_keys`]: keys of people and programs, and what each may do;
-//!   [`makers`]: the keys that limit others
+//!   [`makers`]: the keys that limit others; [`key_groups`]: the groups that add to them; [`reasons`]: why a key has its rights
 //! - [`logins`]: the rules for their passwords and child keys; [`links`]: those for guarded links
 //! - [`applied`]: results of commands
 //! - `digest`: a digest of all replicated rows, updated with every change
@@ -37,6 +37,7 @@ pub(crate) mod digest;
 pub mod freeze;
 mod groups;
 pub mod hard_links;
+pub mod key_groups;
 pub mod links;
 pub mod logins;
 pub mod makers;
@@ -46,6 +47,7 @@ pub mod nodes;
 pub mod past;
 pub mod quotas;
 mod read;
+pub mod reasons;
 mod replace;
 mod rows;
 #[cfg(test)]

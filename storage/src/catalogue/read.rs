@@ -99,10 +99,10 @@ impl Catalogue {
         let mut found = Vec::new();
         for (seen, row) in (1..).zip(self.rows(from, prefix_end(&file::key(prefix)))) {
             let (key, value) = row?;
-            let (name, record) = (file::name(&key)?, file::decode(value)?);
-            let is_object = !name::internal::is_internal(name) && object::is_public(&record.object);
+            let name = file::name(&key)?;
+            let is_object = !name::internal::is_internal(name) && object::is_record_public(&value);
             if is_object || name::internal::are_settings(name) {
-                let v1::FileRecord { by, modified_ms, .. } = record;
+                let v1::FileRecord { by, modified_ms, .. } = file::decode(value)?;
                 found.push(v1::Published { name: name.to_owned(), by, modified_ms });
             }
             if seen == limit || found.len() == PAGE_ROWS {

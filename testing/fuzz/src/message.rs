@@ -34,6 +34,7 @@ readers! {
     Grant, AddKey, GrantKey, EndKey, NotedChange, ClientKey, ChangeKey, KeyChanged, ReadKeys, Keys, ReadNotes, Notes,
     Subscription, Hook, Mirror, Subscribe, Unsubscribe, NoteProgress, Progress, ChangeSubscription, Subscribed,
     ReadSubscriptions, Subscriptions, SubscriptionState, ChangeLogin, ReadLogins, LoginList,
+    ChangeGroup, ReadAccess, AccessPage,
 }
 
 /// The input is the number of a message, and its bytes.

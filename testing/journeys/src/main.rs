@@ -6,6 +6,7 @@
 //! - [`model`]: the state that follows from these promises; [`drivers`]: the real machine, and its interfaces
 //! - [`journey`]: draws steps and takes them; [`check`]: compares both sides; [`promise`]: what can be broken
 //! - [`shrink`]: finds the few steps that matter; [`bugs`]: the known bugs that journeys have to find
+//! - [`access`]: journeys of another kind, which compare `gossamer access` with what every credential can do
 //!
 //! # Invariants
 //! - The steps follow from the seed and the model alone. Each ends before the next begins, and moments are log indexes, so a seed replays.
@@ -15,6 +16,7 @@
 //! # What it does not guarantee
 //! - It misses the kernel, the parsing of arguments, the page's scripts, races, and all that needs a second machine.
 
+mod access;
 mod bugs;
 mod check;
 mod dice;
@@ -42,6 +44,15 @@ use crate::steps::full::Limit;
 enum Command {
     /// Takes the journeys of seeds, and shrinks the first that fails
     Seeds(Seeds),
+    /// Opens and closes the roads of seeds, and compares `gossamer access` with what every credential can do
+    Access {
+        /// A seed, or a range such as 0..200
+        #[arg(value_parser = parse_seeds)]
+        seeds: Range<u64>,
+        /// Also hides each kind of road from the reports, and fails unless one of the seeds notices
+        #[arg(long)]
+        hide: bool,
+    },
     /// Takes the journeys that are written out
     Kept,
     /// Lets the room run out before each call of each program's save, through each interface
@@ -79,6 +90,8 @@ struct Seeds {
 fn main() -> Result<()> {
     match Command::parse() {
         Command::Seeds(seeds) => seeds.take_journeys(),
+        Command::Access { seeds, hide: false } => access::take_journeys(seeds).map(drop),
+        Command::Access { seeds, hide: true } => access::find_hidden_roads(seeds),
         Command::Kept => steps::kept::list_journeys().into_iter().try_for_each(take_steps),
         Command::Full { limit } => take_steps(steps::full::list_steps(limit)),
         Command::Bugs { seeds, bug: Some(sought) } => sought.find(seeds),

@@ -124,6 +124,9 @@ pub const CLOSED_DEFAULTS: u32 = 5;
 /// The first level at which keys and links depend on their makers, and the link to a folder sleeps when that is gone (ADR 126).
 pub const MAKERS: u32 = 5;
 
+/// The first level at which there are [groups](crate::group).
+pub const GROUPS: u32 = 5;
+
 /// The first level at which mounts [reserve](crate::reservation) room before they accept a write.
 pub const RESERVATIONS: u32 = 5;
 
@@ -407,6 +410,11 @@ pub const LEVELS: &[Level] = &[
             ("AddKey", &[350, 351, 352]),
             ("AdoptKey", &[1, 2]),
             ("Command", &[350]),
+            // Groups.
+            ("AddKey", &[540]),
+            ("ChangeGroup", &[1, 2, 3]),
+            ("Command", &[540]),
+            ("Memberships", &[1, 2]),
             // Far replicas.
             ("Admit", &[420, 421]),
             ("FarState", &[1, 2]),

@@ -1,5 +1,6 @@
 //! Who gets in: tokens and keys, and how they end.
 
+mod groups;
 mod hidden;
 mod keys;
 mod links;

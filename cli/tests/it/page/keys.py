@@ -1,6 +1,6 @@
 """Signing in, and what a key opens."""
 
-from browser import fetched, gossamer, person, row, shown, sign_in, tab, token
+from browser import fetched, gossamer, person, row, shown, sign_in, tab, token, visit
 from cluster import CERTIFIED, MACHINES
 
 # Drops a file. A real one is not dropped before the page has said that it takes it.
@@ -110,3 +110,35 @@ def settles(page, other):
     page.get_by_role("button", name="End the key", exact=True).click()
     row(other, "trips").get_by_role("link").click()
     other.get_by_label("Your key").wait_for()
+
+
+def groups(page):
+    """The owner makes a group, invites a person into it, and sees in a folder's menu that she has access."""
+    gossamer("put", "dot.png", "taxes/2026/scan.png")
+    page.get_by_role("link", name="Keys").click()
+    page.get_by_role("button", name="New group").click()
+    page.get_by_label("Name", exact=True).fill("Tax Office")
+    page.get_by_role("button", name="Make the group").click()
+    page.get_by_role("button", name="Members of @tax-office").wait_for()
+    gossamer("key", "grant", "@tax-office", "--read", "taxes/")
+    page.get_by_role("button", name="Invite a person").click()
+    page.get_by_label("For whom").fill("dora")
+    page.get_by_label("@tax-office", exact=True).check()
+    page.get_by_label("A private space").check()
+    page.get_by_role("button", name="Make the link").click()
+    shown(page, "The invitation for dora")
+    page.keyboard.press("Escape")
+    shown(page, "members: dora")
+    visit(page, "files/taxes/")
+    page.get_by_role("button", name="Actions for 2026").click()
+    page.get_by_role("button", name="Who has access").click()
+    shown(page, "gossamer group leave tax-office dora")
+    page.keyboard.press("Escape")
+    page.get_by_role("link", name="Keys").click()
+    page.get_by_role("button", name="Members of @tax-office").click()
+    page.get_by_label("dora", exact=True).uncheck()
+    page.get_by_role("button", name="Save").click()
+    shown(page, "members: none")
+    page.get_by_role("button", name="End the group @tax-office").click()
+    page.get_by_role("button", name="End the group", exact=True).click()
+    page.get_by_text("There are none yet.", exact=True).wait_for()

@@ -8,7 +8,7 @@ from cluster import MACHINES, forgets, is_led_on, looks, remembers
 from daily import copies, fits_phone, keeps_both, spells
 from files import FOCUSED, ODD, changes, finds, gives, goes_on, makes_folder, stores
 from guests import receives, shows
-from keys import ends_today, is_asked_again, settles, signs_in, signs_in_twice
+from keys import ends_today, groups, is_asked_again, settles, signs_in, signs_in_twice
 from long_folder import opens, sorts
 from photos import leafs
 from pictures import browses, shares
@@ -93,7 +93,7 @@ with chromium() as browser:
         (sign_in, ben, token), (talks, anna, ben), (settles, anna, ben), (types, anna), (keeps_out, anna), (remembers, anna),
         (browses, anna), (shares, anna), (undoes, anna), (rolls_back, anna), (leafs, browser), (opens, anna, int(sys.argv[2])),
         (sorts, anna), (spells, anna), (keeps_both, anna), (copies, anna), (fits_phone, anna),
-        (receives, anna), (shows, anna),
+        (receives, anna), (shows, anna), (groups, anna),
     ]
     for step, *who in steps:
         began = time.monotonic()

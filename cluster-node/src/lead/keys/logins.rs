@@ -136,7 +136,7 @@ fn refusal(lead: &Lead, change: &v1::ChangeLogin) -> Option<Answer> {
             ),
         ),
         Refusal::NoPerson => {
-            (Code::Invalid, format!("{name} is the key of a link or an S3 user, not of a person"))
+            (Code::Invalid, format!("{name} is a link, a group or an S3 user, not a person"))
         }
         Refusal::Malformed => (Code::Invalid, "the request is malformed".to_owned()),
     };

@@ -10,9 +10,10 @@
 use std::collections::BTreeSet;
 
 use gossamer_client::{Client, Effect, KeyInfo, Kind, LastingEffect};
+use gossamer_proto::group;
 use gossamer_proto::rights::{EVERYTHING, Rights};
 use gossamer_proto::v1::user_change::Kind as UserKind;
-use gossamer_proto::v1::{NotedChange, change_login::Change, command};
+use gossamer_proto::v1::{GroupStep, NotedChange, change_login::Change, command};
 
 use crate::Error;
 
@@ -90,17 +91,23 @@ impl Remains {
         };
         let gap = listed
             .iter()
-            .filter(|key| ended.contains(&key.name) && is_owner(key))
+            .filter(|key| ended.contains(&key.name) && is_owner(key, listed))
             .find_map(|key| explain_gap(&key.name, changes.as_deref()));
         let stays = |receiver: Receiver<'_>| match receiver {
-            Receiver::Key(name) => keys.iter().any(|key| key.name == name && !ended.contains(&key.name)),
+            Receiver::Key(name) | Receiver::Group(name) => {
+                keys.iter().any(|key| key.name == name && !ended.contains(&key.name))
+            }
             Receiver::User => true,
         };
         let is_given =
             |change: &NotedChange| ended.contains(&change.by) && find_receiver(change).is_some_and(stays);
         self.given = changes.into_iter().flatten().filter(is_given).collect();
 
-        let grants = keys.iter().filter(|key| Some(&*key.name) == own).flat_map(|key| {
+        let holder = match own {
+            Some(name) => client.find_holder(name).await?,
+            None => None,
+        };
+        let grants = holder.iter().flat_map(|key| {
             key.grants
                 .iter()
                 .filter(|(scope, rights)| rights.has(Rights::OWN) && !key.withheld.contains(scope))
@@ -125,8 +132,11 @@ impl Remains {
     }
 }
 
-fn is_owner(key: &KeyInfo) -> bool {
-    key.policies.is_none() && key.grants.iter().any(|(_, rights)| rights.has(Rights::OWN))
+/// `listed` has the groups of the key.
+fn is_owner(key: &KeyInfo, listed: &[KeyInfo]) -> bool {
+    let groups = listed.iter().filter(|group| key.groups.contains(&group.name));
+    let mut grants = groups.chain([key]).flat_map(|holder| &holder.grants);
+    key.policies.is_none() && !group::is_name(&key.name) && grants.any(|(_, rights)| rights.has(Rights::OWN))
 }
 
 /// Says why the `changes`, newest first, may lack some that the key `name` has made. They are `None` if the caller may not read them.
@@ -150,6 +160,7 @@ fn explain_gap(name: &str, changes: Option<&[NotedChange]>) -> Option<String> {
 #[derive(Clone, Copy)]
 enum Receiver<'a> {
     Key(&'a str),
+    Group(&'a str),
     User,
 }
 
@@ -157,6 +168,7 @@ impl Receiver<'_> {
     fn describe(self) -> String {
         match self {
             Receiver::Key(name) => format!("the key {name} has got rights or a password from it"),
+            Receiver::Group(name) => format!("the group {name} has got members from it"),
             Receiver::User => "S3 users or access keys have got rights from it".to_owned(),
         }
     }
@@ -166,6 +178,11 @@ fn find_receiver(change: &NotedChange) -> Option<Receiver<'_>> {
     match change.command.as_ref()?.kind.as_ref()? {
         command::Kind::AddKey(add) => Some(Receiver::Key(&add.name)),
         command::Kind::GrantKey(grant) if !grant.grants.is_empty() => Some(Receiver::Key(&grant.name)),
+        command::Kind::ChangeGroup(change)
+            if change.step() != GroupStep::Leave && !change.members.is_empty() =>
+        {
+            Some(Receiver::Group(&change.name))
+        }
         command::Kind::ChangeLogin(login)
             if matches!(login.change, Some(Change::Invite(_) | Change::AddPassword(_))) =>
         {

@@ -2,12 +2,16 @@
 
 mod bound;
 mod ending;
+mod groups;
+mod home;
 mod links;
 mod revoking;
 mod typed;
 
 pub use bound::{BoundRight, DanglingGrant, find_folder_links, find_left_behind, find_stranded, take_along};
 pub use ending::{Remains, list_dependents};
+pub use groups::{list_members, spell_group};
+pub use home::Home;
 pub use links::{ListedLink, choose_limit, list_links};
 pub use revoking::find_remaining_access;
 pub use typed::{TypedRights, date, scope};

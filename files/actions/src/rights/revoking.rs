@@ -4,9 +4,10 @@ use gossamer_client::mount::HardLinks;
 use gossamer_client::{Client, KeyInfo};
 use gossamer_mqtt_codec::topic;
 use gossamer_proto::input::typed::for_shell;
-use gossamer_proto::rights::{Rights, scopes_of, topics_of};
+use gossamer_proto::rights::{Rights, contains, scopes_of, topics_of};
 
 use crate::Error;
+use crate::access::Remedy;
 use crate::text::name::shown;
 
 /// Number of files with hard links that are named for each place.
@@ -32,6 +33,26 @@ pub async fn find_remaining_access(
                 "{name} may still {rights} {}: revoke that, and grant the parts that should stay",
                 shown(scope)
             ));
+        }
+    }
+    let joined: Vec<&String> =
+        keys.iter().filter(|key| key.name == name).flat_map(|key| &key.groups).collect();
+    for group in keys.iter().filter(|key| joined.contains(&&key.name)) {
+        for (scope, rights) in &group.grants {
+            // Unlike the key's own grants, those of its groups stay within the revoked places.
+            let stays = |place: &String| {
+                let is_granted = |(at, new): &(String, Rights)| contains(at, scope) && new.has(*rights);
+                remains(scope, *rights, granted, place)
+                    || (contains(place, scope) && !granted.iter().any(is_granted))
+            };
+            if revoked.iter().any(stays) {
+                let leave = Remedy::Leave { group: &group.name, key: name };
+                lines.push(format!(
+                    "{name} may still {rights} {} as a member of {}: `{leave}` ends that",
+                    shown(scope),
+                    group.name
+                ));
+            }
         }
     }
     for place in revoked.iter().filter(|place| topics_of(place).is_none()) {

@@ -3,6 +3,7 @@
 use gossamer_proto::user::CANNED_POLICIES;
 use gossamer_proto::v1::user_change::Kind;
 use gossamer_proto::v1::{BindPolicies, NamedPolicy};
+use gossamer_s3_policy::user::find_document;
 use hyper::StatusCode;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
@@ -11,7 +12,6 @@ use super::endpoint::no_groups;
 use super::exchange::{Answer, Exchange, Missing, invalid, plain, read_json};
 use super::users;
 use crate::answer::ok;
-use crate::auth::find_document;
 use crate::body::{Content, document};
 use crate::error::S3Error;
 use crate::text::iso_time;

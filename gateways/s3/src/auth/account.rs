@@ -117,7 +117,7 @@ impl Account {
         if self.name.is_empty() || self.credential.user.is_some() {
             return Ok([(EVERYTHING.to_owned(), Rights::OWN)].into());
         }
-        let own = self.client.keys().await?.into_iter().find(|key| key.name == self.name);
+        let own = self.client.find_holder(&self.name).await?;
         let grants = Grants::from(own.map(|key| key.grants).unwrap_or_default());
         *self.grants.lock() = Some((Instant::now(), grants.clone()));
         Ok(grants)

@@ -4,10 +4,8 @@ use std::sync::Arc;
 
 use gossamer_client::users::Credential;
 use gossamer_proto::level;
-use gossamer_s3_policy::user::UserPolicy;
+use gossamer_s3_policy::user::{UserPolicy, find_document};
 use gossamer_s3_policy::{AccessRequest, Decision, Rules, decide};
-
-use super::canned;
 
 /// Sets of policies, each of which has to allow a request. An ordinary key has none.
 #[derive(Clone, Default)]
@@ -26,7 +24,7 @@ impl Limits {
         let user = access_key.map_or(id, |key| &key.parent).to_owned();
         let read = |name: &String| {
             // A missing document is read as one that denies everything.
-            let document = canned::find_document(&credential.policies, name).unwrap_or_default();
+            let document = find_document(&credential.policies, name).unwrap_or_default();
             UserPolicy::read_stored(name, &document, &user, credential.level)
         };
         let sets = credential.user.iter().map(|it| it.policies.iter().map(read).collect()).collect();

@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //! - this file and `signature`: check signatures; `url_headers`: headers that a signed URL has as parameters
-//! - `account`: what signs; `accounts`: looks them up; `sessions`: temporary ones; `limits`: their policies; `canned`: those that are built in
+//! - `account`: what signs; `accounts`: looks them up; `sessions`: temporary ones; `limits`: their policies
 //!
 //! # Invariants
 //! - A request is carried out with the key that has signed it, by a client that authenticates to the cluster with this key. So the cluster
@@ -13,7 +13,6 @@
 
 mod account;
 mod accounts;
-mod canned;
 mod limits;
 pub(crate) mod scraper;
 mod sessions;
@@ -29,7 +28,6 @@ use hyper::http::request::Parts;
 pub(crate) use account::{Account, Grants, Origin, USER_TTL};
 pub(crate) use accounts::Accounts;
 pub use accounts::LOCAL_LOGIN;
-pub(crate) use canned::find_document;
 pub(crate) use limits::Limits;
 pub(crate) use sessions::{draw_id, draw_secret};
 pub(crate) use signature::Signer;

@@ -1,6 +1,6 @@
 //! Makes, checks and accepts invitations.
 
-use gossamer_actions::rights::TypedRights;
+use gossamer_actions::rights::{Home, TypedRights, spell_group};
 use gossamer_client::Kind;
 use gossamer_client::logins::InvitationLink;
 use gossamer_proto::identity::token::Token;
@@ -22,6 +22,11 @@ pub(crate) struct InviteRequest {
     name: String,
     #[serde(flatten)]
     rights: TypedRights,
+    #[serde(default)]
+    groups: Vec<String>,
+    /// The person gets a private folder.
+    #[serde(default)]
+    home: bool,
     /// It is for a key that exists.
     #[serde(default)]
     reset: bool,
@@ -33,6 +38,8 @@ struct InviteResponse {
     link: InvitationLink,
     #[serde(flatten)]
     code: Qr,
+    /// About the private folder.
+    notes: Vec<String>,
 }
 
 #[derive(Deserialize)]
@@ -48,9 +55,10 @@ impl Page {
         session: &Session,
         request: InviteRequest,
     ) -> Result<Response<Body>, Refusal> {
-        let InviteRequest { name, rights, reset } = request;
-        let grants = rights.parse()?;
-        if reset != grants.is_empty() {
+        let InviteRequest { name, rights, groups, home, reset } = request;
+        let mut grants = rights.parse()?;
+        let groups: Vec<String> = groups.iter().map(|typed| spell_group(typed)).collect();
+        if reset != (grants.is_empty() && groups.is_empty() && !home) {
             return Err(Refusal::invalid(
                 "a new person needs rights, and the reset of a password takes none",
             ));
@@ -59,9 +67,15 @@ impl Page {
         let endpoints = OpenedHost::of(call).prefer(session.client.endpoints().await?);
         let link = InvitationLink::new(&endpoints, &invitation);
         let code = Qr::of(&link.url)?;
+        // If the name is taken, that is the better message.
+        let wants_home = home && session.client.find_holder(&name).await?.is_none();
+        let home = if wants_home { Some(Box::pin(Home::find(&session.client, &name)).await?) } else { None };
+        if let Some(home) = &home {
+            home.add_grant(&mut grants);
+        }
         let invited = match reset {
             true => Box::pin(session.client.invite(&invitation, &[])).await.map(drop),
-            false => Box::pin(session.client.invite_new(&invitation, &grants)).await,
+            false => Box::pin(session.client.invite_new(&invitation, &grants, &groups)).await,
         };
         if invited.as_ref().is_err_and(|error| error.kind() == Kind::Condition) {
             let why =
@@ -69,7 +83,11 @@ impl Page {
             return Err(Refusal::new(RefusalKind::Exists, why));
         }
         invited?;
-        Ok(json(&InviteResponse { link, code }))
+        let notes = match home {
+            Some(home) => Box::pin(home.make(&session.client)).await,
+            None => Vec::new(),
+        };
+        Ok(json(&InviteResponse { link, code, notes }))
     }
 
     /// `POST /api/invitations/check`, for anybody. It spares people choosing a password in vain.

@@ -15,9 +15,10 @@ use prost::Message;
 
 use super::draft::Draft;
 use super::note::note;
-use super::{CommandContext, links, user};
+use super::{CommandContext, key_group, links, user};
 use crate::catalogue::applied::Applied;
 use crate::catalogue::client_keys::{ClientKey, ClientKeys};
+use crate::catalogue::key_groups::Groups;
 use crate::catalogue::links::{self as guarded, GuardedLink};
 use crate::catalogue::makers::Makers;
 use crate::catalogue::rows::{client_key, link_use};
@@ -40,7 +41,8 @@ pub(super) fn add(
         && !is_known
         && Makers(clients).count_above_made(maker) <= MAX_MAKERS
         && has_login(add, clients);
-    let Some(grants) = grants.filter(|grants| is_valid && !grants.is_empty()) else {
+    let Ok(groups) = Groups(clients).plan_first(add) else { return Ok(Applied::Invalid) };
+    let Some(grants) = grants.filter(|grants| is_valid && grants.len() + groups.len() > 0) else {
         return Ok(Applied::Invalid);
     };
     if let Some(terms) = &add.link
@@ -75,10 +77,13 @@ pub(super) fn add(
         maker,
         maker_name: String::new(),
         withheld: Vec::new(),
+        memberships: key_group::describe_memberships(groups),
     };
     let link = record.link.as_deref().map(|terms| Box::new(terms.redacted()));
     store(draft, number, ClientKey { record, ..Default::default() }, grants)?;
     let (public_key, greeting, secret, salt) = Default::default();
+    let names = add.group_names().to_vec();
+    let memberships = (!names.is_empty()).then(|| Box::new(v1::Memberships { numbers: Vec::new(), names }));
     let redacted = v1::AddKey {
         public_key,
         greeting,
@@ -90,6 +95,7 @@ pub(super) fn add(
         maker,
         maker_name: String::new(),
         withheld: Vec::new(),
+        memberships,
         ..add.clone()
     };
     note(draft, context, Kind::AddKey(redacted), 0)?;
@@ -224,6 +230,9 @@ pub(super) fn end(
 /// Removes the rows of a key, and its access keys.
 pub(super) fn remove(draft: &mut Draft<'_>, number: u64) -> Result<(), BackendError> {
     let Some(key) = draft.access().clients.keys.get(&number).map(Arc::clone) else { return Ok(()) };
+    if key.is_group() {
+        key_group::dissolve(draft, number)?;
+    }
     draft.remove(client_key::key(number))?;
     for scope in key.grants.keys() {
         draft.remove(client_key::grant_key(number, scope))?;

@@ -5,7 +5,7 @@
 //! - [`draft`]: the changes of a group before they are written
 //! - [`command`]: applies one command: recognizes repetitions, executes it, remembers the result
 //! - [`put`], [`commit`], [`copy_file`], [`remove`], [`admit`], [`retire`], [`change_token`], [`set_setting`], [`set_placement`], [`collect`],
-//!   [`expire`], [`alerts`], [`authorities`], [`client_key`], [`login`], [`subscription`], [`user`]: one kind of command each,
+//!   [`expire`], [`alerts`], [`authorities`], [`client_key`], [`key_group`], [`login`], [`subscription`], [`user`]: one kind of command each,
 //!   or several about the same rows
 //! - [`transaction`]: several changes and conditions as one command; [`dry_run`]: finds out whether all of them would apply
 //! - [`mount`]: sessions, leases and fencing; [`move_folder`]; [`revision`]: patches and POSIX metadata; [`references`]: those to chunks
@@ -41,6 +41,7 @@ mod folder_times;
 mod group;
 mod hard_links;
 mod history;
+mod key_group;
 mod links;
 mod login;
 mod mount;

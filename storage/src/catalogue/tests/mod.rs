@@ -7,6 +7,7 @@ mod feed;
 mod frozen;
 mod grouping;
 mod history;
+mod key_groups;
 mod keys;
 mod levels;
 mod links;

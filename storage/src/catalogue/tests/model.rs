@@ -144,6 +144,7 @@ impl Model {
             | Kind::AddKey(_)
             | Kind::GrantKey(_)
             | Kind::AdoptKey(_)
+            | Kind::ChangeGroup(_)
             | Kind::EndKey(_) => {
                 unreachable!("no random entry has these")
             }

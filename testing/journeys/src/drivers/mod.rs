@@ -22,7 +22,7 @@ pub(crate) use self::command::Credential;
 use self::command::{Command, Since};
 use self::disks::Disks;
 use self::laptop::Laptop;
-use self::mount::Mount;
+pub(crate) use self::mount::Mount;
 use self::page::{Link, Page};
 use self::s3::S3;
 use self::webdav::WebDav;

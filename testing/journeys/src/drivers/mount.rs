@@ -19,7 +19,7 @@ pub(crate) struct Mount {
 }
 
 impl Mount {
-    pub(super) fn start(machine: &Machine) -> Result<Mount> {
+    pub(crate) fn start(machine: &Machine) -> Result<Mount> {
         let config = Config {
             folder: HOME.to_owned(),
             access: Access::Shared,

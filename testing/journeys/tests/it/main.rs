@@ -16,6 +16,16 @@ fn seeds_pass() {
 }
 
 #[test]
+fn access_lists_what_credentials_can_do() {
+    run(&["access", "0"]);
+}
+
+#[test]
+fn hidden_roads_are_found() {
+    run(&["access", "1..5", "--hide"]);
+}
+
+#[test]
 fn kept_journeys_pass() {
     run(&["kept"]);
 }

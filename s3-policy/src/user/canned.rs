@@ -23,7 +23,7 @@ const ACTIONS: [&[&[&str]]; CANNED_POLICIES.len()] = [
 ];
 
 /// The document of a policy: the stored one, or else the canned one.
-pub(crate) fn find_document(stored: &[NamedPolicy], name: &str) -> Option<String> {
+pub fn find_document(stored: &[NamedPolicy], name: &str) -> Option<String> {
     stored.iter().find(|policy| policy.name == name).map(|policy| policy.document.clone()).or_else(|| {
         let actions = ACTIONS[CANNED_POLICIES.iter().position(|canned| *canned == name)?];
         let allow = |actions| json!({ "Effect": "Allow", "Action": actions, "Resource": ["arn:aws:s3:::*"] });

@@ -1,0 +1,96 @@
+//! `gossamer group`: groups and their members. `gossamer key grant` changes their rights.
+
+use gossamer_actions::rights::list_members;
+use gossamer_actions::text::name::shown;
+use gossamer_client::groups::Groups;
+use gossamer_client::{Client, KeyInfo};
+use gossamer_proto::group;
+use gossamer_proto::rights::Rights;
+use gossamer_proto::v1::GroupStep;
+use serde::Serialize;
+
+use super::own_client;
+use crate::args::{Common, GroupAction};
+use crate::failure::{Failure, usage};
+use crate::show::{self, table, tell};
+
+/// A group in JSON. Fields are only ever added.
+#[derive(Serialize)]
+struct Row<'a> {
+    name: &'a str,
+    members: Vec<String>,
+    /// Where it may read, also where it owns everything.
+    read: Vec<&'a str>,
+    write: Vec<&'a str>,
+    own: Vec<&'a str>,
+}
+
+pub(super) async fn run(common: &Common, action: GroupAction) -> Result<(), Failure> {
+    let (step, name, members) = match action {
+        GroupAction::Ls => return print(common, &own_client(common).await?, None).await,
+        GroupAction::Rm { group } => {
+            check_name(&group)?;
+            return Ok(own_client(common).await?.end_key(&group).await?);
+        }
+        GroupAction::Add { group, members } => (GroupStep::Add, group, members),
+        GroupAction::Join(change) => (GroupStep::Join, change.group, change.members),
+        GroupAction::Leave(change) => (GroupStep::Leave, change.group, change.members),
+    };
+    check_name(&name)?;
+    let client = own_client(common).await?;
+    Groups(&client).change(step, &name, &members).await?;
+    print(common, &client, Some(&name)).await?;
+    if step == GroupStep::Add && !common.quiet && !common.json {
+        tell!("To give it rights: gossamer key grant {name} --read FOLDER/");
+    }
+    Ok(())
+}
+
+fn check_name(name: &str) -> Result<(), Failure> {
+    if group::is_name(name) {
+        return Ok(());
+    }
+    Err(usage(format!(
+        "{name:?} cannot name a group: use 1 to 32 characters (a-z, 0-9, '-', '_'), but not guests or anonymous"
+    )))
+}
+
+/// Prints all groups, or the `only` one.
+async fn print(common: &Common, client: &Client, only: Option<&str>) -> Result<(), Failure> {
+    let keys = client.keys().await?;
+    let is_wanted = |key: &&KeyInfo| group::is_name(&key.name) && only.is_none_or(|name| name == key.name);
+    let mut lines = Vec::new();
+    for group in keys.iter().filter(is_wanted) {
+        let members = list_members(&keys, &group.name);
+        if common.json {
+            show::json(&Row::of(group, members))?;
+            continue;
+        }
+        let members = if members.is_empty() { "none".to_owned() } else { members.join(", ") };
+        lines.push(vec![group.name.clone(), "members".to_owned(), members]);
+        for (scope, rights) in &group.grants {
+            lines.push(vec![String::new(), rights.to_string(), shown(scope).to_owned()]);
+        }
+    }
+    table::lines(&lines, &[]).iter().try_for_each(|line| show::line(line))
+}
+
+impl<'a> Row<'a> {
+    fn of(group: &'a KeyInfo, members: Vec<String>) -> Self {
+        let list_scopes = |needed: Rights| -> Vec<&'a str> {
+            group
+                .grants
+                .iter()
+                .filter(|(_, rights)| rights.has(needed))
+                .map(|(scope, _)| shown(scope))
+                .collect()
+        };
+        Row {
+            name: &group.name,
+            members,
+            read: list_scopes(Rights::READ),
+            write: list_scopes(Rights::WRITE),
+            own: list_scopes(Rights::OWN),
+        }
+    }
+}

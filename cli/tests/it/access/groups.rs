@@ -1,0 +1,74 @@
+//! `gossamer group` and `gossamer access`.
+
+use gossamer_proto::level;
+use serde_json::{Value, json};
+
+use crate::hosts::{Clients, Hosts};
+
+/// Runs a command line whose words have no blanks.
+#[track_caller]
+fn run(clients: &Clients<'_>, line: &str) -> crate::program::CommandResult {
+    clients.run("h1", &line.split(' ').collect::<Vec<_>>())
+}
+
+/// The rows of `gossamer access`, without those of the token and the machines.
+#[track_caller]
+fn list_rows(clients: &Clients<'_>, arguments: &str) -> Vec<Value> {
+    let mut rows = run(clients, &format!("access --json {arguments}")).ok().json();
+    rows.retain(|row| row["road"] != "token" && row["road"] != "machines");
+    rows
+}
+
+/// A group gives files and topics, an invitation joins it, and `access` lists both. Each command that it prints closes its row.
+#[test]
+fn the_printed_commands_end_access() {
+    let Some(hosts) = Hosts::on_loopback(1) else { return };
+    let token = hosts.found("h1", "lab");
+    token.wait_level("h1", level::GROUPS);
+    token.put("h1", "tax/2026/a", 1, 100);
+    let anna = token.add_key("h1", &["anna", "--read", "tax/2026/"]);
+    let owner = token.add_key("h1", &["owner", "--own", "tax/2026/"]);
+
+    run(&token, "group add Family nobody").fails(3, "there is no key nobody");
+    run(&token, "group add guests").fails(2, "cannot name a group");
+    run(&owner, "group add family").fails(6, "own everything");
+    run(&token, "group add Family anna").ok();
+    run(&token, "key grant @family --read tax/ --topics home/#").ok();
+    let revoked = run(&token, "key grant anna --revoke tax/2026/").exit(4);
+    assert!(revoked.stderr.contains("gossamer group leave family anna"), "{revoked:?}");
+    anna.check("h1", "tax/2026/a", 1, 100);
+    run(&anna, "pub home/door open").ok();
+
+    run(&token, "invite ben --group staff").fails(3, "there is no group @staff");
+    run(&token, "invite ben --group family --home").ok();
+    assert_eq!(run(&token, "group ls --json").ok().json()[0]["members"], json!(["anna", "ben"]));
+    assert_eq!(list_rows(&token, "home/ben/")[0]["may"], json!(["list", "read", "write", "delete"]));
+    token.put("h1", "home/cora/diary", 2, 100);
+    run(&token, "rm home/cora/diary").ok();
+    run(&token, "invite cora --home").fails(4, "has or had files");
+
+    run(&anna, "access tax/").fails(6, "may not own tax/");
+    run(&anna, "access --key ben").exit(6);
+    let places: Vec<Value> = list_rows(&anna, "--key anna").iter().map(|row| row["place"].clone()).collect();
+    assert_eq!(places, ["$topics/home/#", "tax/"]);
+    let shown = run(&owner, "access tax/2026").ok().text();
+    assert!(shown.contains("member of @family") && !shown.contains("invitation"), "{shown}");
+
+    run(&token, "link tax/2026/a").ok();
+    run(&token, "config set hook-targets 127.0.0.1").ok();
+    run(&token, "hook add tax/ http://127.0.0.1:5069/nothing").ok();
+    run(&token, "config set open-relays anna").ok();
+    for road in ["open_relay", "invitation", "hook", "link", "membership", "membership", "grant", "grant"] {
+        let rows = list_rows(&token, "tax/");
+        let row = rows.iter().find(|row| row["road"] == road).unwrap_or_else(|| panic!("{road}: {rows:?}"));
+        let script = format!("export GOSSAMER_TOKEN={}; {}", token.token, row["end"].as_str().unwrap());
+        hosts.run("h1", &["sh", "-c", &script]).ok();
+        assert_eq!(list_rows(&token, "tax/").len(), rows.len() - 1, "{row}");
+    }
+    assert_eq!(list_rows(&token, "tax/"), Vec::<Value>::new());
+    run(&anna, "cat tax/2026/a").exit(6);
+    run(&anna, "pub home/door open").exit(6);
+    run(&token, "group leave family anna").fails(3, "anna is not in @family");
+    run(&token, "group rm family").ok();
+    assert!(run(&token, "audit").ok().text().contains("group removed"));
+}

@@ -1,0 +1,169 @@
+//! The rules for [groups](gossamer_records::group). Nodes apply changes by them, and the leader names the cause of a refusal by them.
+//!
+//! # Invariants
+//! - Only the keys of people and programs are members, each of at most [`MAX_PER_KEY`] groups, all of which exist.
+//! - A group has no credential and no maker, and makes nothing.
+//! - A check of rights makes one look-up for each folder above the name, however many groups the key has.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use gossamer_records::group::{self, MAX_MEMBERS_AT_ONCE, MAX_PER_KEY};
+use gossamer_records::rights::{GUESTS, KEYS, Rights};
+use gossamer_records::v1::{self, GroupStep};
+
+use super::client_keys::{ClientKey, ClientKeys};
+
+/// Why a change of a group or of memberships is not carried out.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[allow(missing_docs, reason = "the messages say it")]
+pub enum Refusal {
+    #[error("there is no group {0}; `gossamer group ls` lists them")]
+    NoGroup(String),
+    #[error("there is no key {0}")]
+    NoKey(String),
+    #[error("{key} is not in {group}")]
+    NoMember { key: String, group: String },
+    #[error("there is a group {0} already")]
+    Exists(String),
+    #[error(
+        "{0:?} cannot name a group: use 1 to 32 characters (a-z, 0-9, '-', '_'), but not guests or anonymous"
+    )]
+    Name(String),
+    #[error("{0} is not the key of a person or program, so it can be in no group")]
+    CannotJoin(String),
+    #[error("{0} would be in more than {MAX_PER_KEY} groups")]
+    TooManyGroups(String),
+    #[error("name 1 to {MAX_MEMBERS_AT_ONCE} members at once")]
+    MemberCount,
+    #[error("there are {KEYS} keys and groups already; end one first")]
+    Full,
+    #[error("the request is malformed")]
+    Malformed,
+}
+
+/// What a change does to the rows.
+pub struct Plan {
+    /// The number of the group; `None` for a new one.
+    pub group: Option<u64>,
+    /// The keys that join or leave.
+    pub members: BTreeSet<u64>,
+}
+
+/// The grants of all groups: for each scope, the numbers of the groups in order, each with its rights.
+#[derive(Clone, Default, PartialEq)]
+pub(super) struct GroupGrants(BTreeMap<String, Vec<(u64, Rights)>>);
+
+impl GroupGrants {
+    pub(super) fn insert(&mut self, number: u64, group: &ClientKey) {
+        for (scope, rights) in &group.grants {
+            let granted = self.0.entry(scope.clone()).or_default();
+            granted.insert(granted.partition_point(|(other, _)| *other < number), (number, *rights));
+        }
+    }
+
+    pub(super) fn remove(&mut self, number: u64, group: &ClientKey) {
+        for scope in group.grants.keys() {
+            let Some(granted) = self.0.get_mut(scope) else { continue };
+            granted.retain(|(other, _)| *other != number);
+            if granted.is_empty() {
+                self.0.remove(scope);
+            }
+        }
+    }
+
+    /// Returns those of the `groups` that have a grant for exactly this scope, with their rights.
+    pub(super) fn find<'a>(
+        &'a self,
+        scope: &str,
+        groups: &'a [u64],
+    ) -> impl Iterator<Item = (u64, Rights)> + use<'a> {
+        self.0.get(scope).into_iter().flat_map(move |granted| {
+            let find = move |group: &u64| granted.binary_search_by_key(group, |(number, _)| *number).ok();
+            groups.iter().filter_map(find).map(move |at| granted[at])
+        })
+    }
+}
+
+/// The groups among the keys of a cluster.
+#[derive(Clone, Copy)]
+pub struct Groups<'a>(pub &'a ClientKeys);
+
+impl<'a> Groups<'a> {
+    /// Returns the groups of a key.
+    pub fn list_of(self, key: &'a ClientKey) -> impl Iterator<Item = &'a ClientKey> {
+        key.record
+            .group_numbers()
+            .iter()
+            .filter_map(move |number| self.0.keys.get(number))
+            .map(|group| &**group)
+    }
+
+    /// Returns a key, and then its groups.
+    pub(super) fn list_with(self, key: &'a ClientKey) -> impl Iterator<Item = &'a ClientKey> {
+        std::iter::once(key).chain(self.list_of(key))
+    }
+
+    /// Returns the numbers of the members of a group.
+    pub(super) fn list_members(self, group: u64) -> Vec<u64> {
+        let members = self.0.keys.iter().filter(|(_, key)| key.record.group_numbers().contains(&group));
+        members.map(|(number, _)| *number).collect()
+    }
+
+    /// Decides a change. A key may join a group again. It cannot leave one that it is not in, so that a mistyped name does not pass for a
+    /// revocation.
+    pub fn plan(self, change: &v1::ChangeGroup) -> Result<Plan, Refusal> {
+        let group = match change.step() {
+            GroupStep::Unspecified => return Err(Refusal::Malformed),
+            GroupStep::Add => self.check_new(&change.name).map(|()| None)?,
+            GroupStep::Join | GroupStep::Leave => Some(self.find(&change.name)?),
+        };
+        if change.members.len() > MAX_MEMBERS_AT_ONCE || (change.members.is_empty() && group.is_some()) {
+            return Err(Refusal::MemberCount);
+        }
+        let mut members = BTreeSet::new();
+        for name in &change.members {
+            let (number, key) = self.0.named(name).ok_or_else(|| Refusal::NoKey(name.clone()))?;
+            if number == GUESTS || key.is_group() || key.is_link() || key.is_user() {
+                return Err(Refusal::CannotJoin(name.clone()));
+            }
+            let joined = key.record.group_numbers();
+            let is_member = group.is_some_and(|group| joined.contains(&group));
+            let leaves = change.step() == GroupStep::Leave;
+            if leaves && !is_member {
+                return Err(Refusal::NoMember { key: name.clone(), group: change.name.clone() });
+            }
+            if !is_member && joined.len() >= MAX_PER_KEY {
+                return Err(Refusal::TooManyGroups(name.clone()));
+            }
+            members.insert(number);
+        }
+        Ok(Plan { group, members })
+    }
+
+    /// Returns the numbers of the groups in which a new key begins.
+    pub fn plan_first(self, add: &v1::AddKey) -> Result<BTreeSet<u64>, Refusal> {
+        let names = add.group_names();
+        if names.len() > MAX_PER_KEY {
+            return Err(Refusal::TooManyGroups(add.name.clone()));
+        }
+        if !names.is_empty() && gossamer_records::link::id_of(&add.name).is_some() {
+            return Err(Refusal::CannotJoin(add.name.clone()));
+        }
+        names.iter().map(|name| self.find(name)).collect()
+    }
+
+    fn find(self, name: &str) -> Result<u64, Refusal> {
+        let found = self.0.named(name).filter(|(_, key)| key.is_group());
+        found.map(|(number, _)| number).ok_or_else(|| Refusal::NoGroup(name.to_owned()))
+    }
+
+    fn check_new(self, name: &str) -> Result<(), Refusal> {
+        if !group::is_name(name) {
+            return Err(Refusal::Name(name.to_owned()));
+        }
+        if self.0.named(name).is_some() {
+            return Err(Refusal::Exists(name.to_owned()));
+        }
+        if self.0.keys.len() >= KEYS { Err(Refusal::Full) } else { Ok(()) }
+    }
+}

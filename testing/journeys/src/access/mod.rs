@@ -1,0 +1,103 @@
+//! An office opens roads into its files at random, and then closes each by the command that `gossamer access` gives. All along, every
+//! credential that was ever issued tries to read, write and delete at its interface.
+//!
+//! # Layout
+//! - [`office`]: the machine and its people; [`changes`]: what opens roads; [`remedies`]: what closes them
+//! - [`visitor`]: a credential at an interface; [`compare`]: their successes beside the report
+//!
+//! # Invariants
+//! - No attempt follows from the report. A success is judged by the content that was read, or by what the token finds afterwards.
+//! - These journeys share no choices with the others, so they change none of their seeds.
+
+mod changes;
+mod compare;
+mod office;
+mod remedies;
+mod visitor;
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use anyhow::{Context, Result, ensure};
+use gossamer_actions::access::Remedy;
+use gossamer_proto::v1::{AccessRow, Road};
+
+use self::changes::Change;
+use self::office::{DOCS, Office};
+use crate::dice::{Dice, HOME};
+
+/// Number of changes between two comparisons.
+const CHANGES_PER_ROUND: usize = 6;
+
+/// Whether some visitor takes this road. A new road has to be given a visitor, or a reason.
+fn is_visited(road: Road) -> bool {
+    use Road::*;
+    match road {
+        Token | Grant | Membership | Link | UserPolicy | Session | S3Key | SmbPassword | WebdavPassword
+        | PairedFolder | AccessKey | BucketPolicy | BucketAcl | AuthenticatedAcl | PublicObject
+        | HardLink => true,
+        // These lead to a session or a link, and hashing their passwords would take most of the time.
+        Password | Invitation | GuardedLink => false,
+        // No client makes these requests, or they need another machine.
+        Unspecified | NoToken | Machines | OpenRelay | Lifecycle | Hook | Mirror | Backup => false,
+    }
+}
+
+/// Returns the roads without whose rows some comparison would have failed.
+pub(crate) fn take_journeys(seeds: Range<u64>) -> Result<BTreeSet<Road>> {
+    let mut needed = BTreeSet::new();
+    for seed in seeds.clone() {
+        let mut trace = Vec::new();
+        let taken = take_journey(seed, &mut trace, &mut needed);
+        taken.with_context(|| format!("the seed {seed} has failed after:\n{}", trace.join("\n")))?;
+    }
+    println!("the seeds {seeds:?} have passed");
+    Ok(needed)
+}
+
+/// A report that lacks one kind of road is a known bug, which has to be found.
+pub(crate) fn find_hidden_roads(seeds: Range<u64>) -> Result<()> {
+    let needed = take_journeys(seeds)?;
+    let all = (0..).map_while(|number| Road::try_from(number).ok());
+    let missed: Vec<Road> = all.filter(|road| is_visited(*road) && !needed.contains(road)).collect();
+    ensure!(missed.is_empty(), "these roads could be hidden: {missed:?}");
+    Ok(())
+}
+
+fn take_journey(seed: u64, trace: &mut Vec<String>, needed: &mut BTreeSet<Road>) -> Result<()> {
+    let dice = &mut Dice::new(seed);
+    let mut office = Office::found()?;
+    for round in changes::draw(dice).context("nothing to choose from")?.chunks(CHANGES_PER_ROUND) {
+        for change in round {
+            trace.push(format!("{change:?}"));
+            Change::apply(change, &mut office)?;
+        }
+        needed.extend(compare::check(&office, None)?);
+    }
+    // Hard links are roads only into a part of the bucket.
+    for place in [DOCS, HOME] {
+        while let Some(row) = dice.pick(list_closable(&office, place)?) {
+            let remedy = Remedy::of(&row).context("no remedy")?;
+            trace.push(remedy.to_string());
+            remedies::apply(remedy, &mut office)?;
+            let is_same = |other: &AccessRow| {
+                (other.road, &other.who, &other.place, &other.source)
+                    == (row.road, &row.who, &row.place, &row.source)
+            };
+            ensure!(!office.report(place)?.iter().any(is_same), "the row stays: {row:?}");
+            let holder = Some(row.who.as_str()).filter(|who| office.visitors.iter().any(|it| it.who == *who));
+            needed.extend(compare::check(&office, holder)?);
+        }
+    }
+    compare::check(&office, None).map(drop)
+}
+
+/// The rows of a place, but those by which the journey itself works. They are sorted by nothing that is drawn outside the seed.
+fn list_closable(office: &Office, place: &str) -> Result<Vec<AccessRow>> {
+    let mut rows = office.report(place)?;
+    rows.retain(|row| row.who != office::ADMIN && !matches!(row.road(), Road::Token | Road::Machines));
+    rows.sort_by_key(|row| {
+        (row.road, office.visitors.iter().position(|it| it.who == row.who), row.place.clone())
+    });
+    Ok(rows)
+}

@@ -1,0 +1,42 @@
+//! Does what the command of a row does.
+
+use anyhow::{Result, bail};
+use gossamer_actions::access::Remedy;
+use gossamer_client::groups::Groups;
+use gossamer_proto::v1::user_change::Kind as UserChange;
+use gossamer_proto::v1::{GroupStep, SwitchUser};
+use gossamer_s3_client::{Method, Request};
+
+use super::office::Office;
+
+pub(super) fn apply(remedy: Remedy<'_>, office: &mut Office) -> Result<()> {
+    let waiter = &office.machine.waiter;
+    let client = &office.machine.client;
+    match remedy {
+        Remedy::Revoke { key, scope } => waiter.wait(client.grant_key(key, &[], &[scope.to_owned()])),
+        Remedy::Leave { group, key } => {
+            waiter.wait(Groups(client).change(GroupStep::Leave, group, &[key.to_owned()]))
+        }
+        Remedy::EndKey(key) | Remedy::EndLink(key) => waiter.wait(client.end_key(key)),
+        Remedy::EndChild { key, id } => waiter.wait(client.end_children(key, &[id.parse()?])),
+        Remedy::DisableUser(id) => {
+            office.change_users(UserChange::SwitchUser(SwitchUser { id: id.to_owned(), is_disabled: true }))
+        }
+        Remedy::RemoveAccessKey(id) => office.change_users(UserChange::RemoveAccessKey(id.to_owned())),
+        Remedy::DeletePolicy(bucket) => {
+            office.call_s3(&Request::new(Method::DELETE, bucket, "").query("policy", ""))
+        }
+        Remedy::CloseBucket(bucket) => office.set_acl(bucket, "private"),
+        Remedy::CloseObject(name) => {
+            office.private_files.insert(name.to_owned());
+            office.set_acl(name, "private")
+        }
+        Remedy::RemoveName(name) => waiter.wait(client.delete(name, None)).map(drop),
+        Remedy::ReplaceToken
+        | Remedy::SetOpenRelays(_)
+        | Remedy::DeleteLifecycle(_)
+        | Remedy::RemoveHook(_)
+        | Remedy::RemoveMirror(_)
+        | Remedy::RemoveBackupJob(_) => bail!("no change opens what `{remedy}` closes"),
+    }
+}
