@@ -167,6 +167,10 @@ fn page(clients: &ClientKeys, by: u64, from: &v1::ReadKeys) -> v1::Keys {
         let is_own = *number == by || key.maker() == by || own_groups.contains(number);
         let mut shown = redact(clients, key);
         shown.former_scopes.retain(|scope| is_own || owns(scope));
+        if let Some(memberships) = shown.memberships.as_mut().filter(|_| !is_own && !owns(EVERYTHING)) {
+            let is_shown = |group: u64| visible_groups.contains(&group) || own_groups.contains(&group);
+            memberships.names.retain(|name| clients.named(name).is_some_and(|(group, _)| is_shown(group)));
+        }
         let held = (!from.holder.is_empty() && !key.is_link()).then(|| clients.list_rights(*number));
         let first = if *number == from.number { from.scope.as_str() } else { "" };
         let after: (Bound<&str>, Bound<&str>) = (Bound::Included(first), Bound::Unbounded);

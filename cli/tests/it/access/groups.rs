@@ -54,6 +54,14 @@ fn the_printed_commands_end_access() {
     let shown = run(&owner, "access tax/2026").ok().text();
     assert!(shown.contains("member of @family") && !shown.contains("invitation"), "{shown}");
 
+    run(&token, "group add layoffs anna").ok();
+    let keys = run(&owner, "key ls").ok().text();
+    assert!(keys.contains("@family") && !keys.contains("@layoffs"), "{keys}");
+    run(&token, "group rm layoffs").ok();
+    run(&token, "config set topics open").ok();
+    assert!(list_rows(&token, "/").iter().any(|row| row["end"] == "gossamer config set topics keys"));
+    run(&token, "config set topics keys").ok();
+
     run(&token, "link tax/2026/a").ok();
     run(&token, "config set hook-targets 127.0.0.1").ok();
     run(&token, "hook add tax/ http://127.0.0.1:5069/nothing").ok();

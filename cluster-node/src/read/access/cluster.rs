@@ -1,8 +1,9 @@
-//! The roads that belong to no key: the token, the machines, and what takes files out of the cluster.
+//! The roads that belong to no key: the token, the machines, open topics, and what takes files out of the cluster.
 
 use gossamer_proto::identity::trust::Trust;
 use gossamer_proto::name::is_folder;
-use gossamer_proto::rights::{EVERYTHING, Rights};
+use gossamer_proto::rights::{EVERYTHING, Rights, TOPICS};
+use gossamer_proto::setting::{OPEN_TOPICS, TextSetting};
 use gossamer_proto::subscription;
 use gossamer_proto::v1::subscription::Target;
 use gossamer_proto::v1::{self, Ability, AccessRow, Road};
@@ -19,6 +20,9 @@ pub(super) fn list(question: Question<'_>) -> Result<Page, SurveyError> {
         _ => &[Road::NoToken],
     };
     page.add(roads.iter().map(|road| make_row(*road, "", &list_abilities(Rights::OWN), question.place)));
+    if question.place == EVERYTHING && question.node.catalogue.text(TextSetting::Topics) == OPEN_TOPICS {
+        page.add([make_row(Road::OpenTopics, "", &[Ability::Read, Ability::Write], &format!("{TOPICS}#"))]);
+    }
     for job in &question.access.backups.jobs {
         let machine = job.plan.as_ref().map_or("", |plan| &plan.machine);
         let row = make_row(Road::Backup, machine, &list_abilities(Rights::READ), question.place);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use gossamer_proto::rights::{EVERYTHING, Rights};
+use gossamer_proto::rights::{EVERYTHING, MEMBER, Rights};
 use gossamer_proto::setting::TextSetting;
 use gossamer_proto::v1::{Ability, AccessRow, ChildKey, ChildKind, Road};
 
@@ -77,10 +77,10 @@ fn describe_child(child: &ChildKey, template: &AccessRow, now_ms: u64) -> Option
 /// The relay of a key that `open-relays` names lends its rights to clients without a password.
 fn describe_relay(question: Question<'_>, template: &AccessRow) -> Option<AccessRow> {
     let setting = question.node.catalogue.text(TextSetting::OpenRelays);
-    let (named, others): (Vec<&str>, Vec<&str>) = setting.split(',').partition(|name| *name == template.who);
-    (!named.is_empty()).then(|| AccessRow {
+    let is_open = setting.split(',').any(|name| name == template.who);
+    is_open.then(|| AccessRow {
         road: Road::OpenRelay.into(),
-        source: others.join(","),
+        source: if question.by == MEMBER { setting } else { String::new() },
         is_uncertain: true,
         ..template.clone()
     })

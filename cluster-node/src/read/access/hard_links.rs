@@ -7,7 +7,7 @@ use gossamer_proto::rights::{self, EVERYTHING, Rights};
 use gossamer_proto::v1::{Ability, AccessRow, Road};
 
 use super::buckets::Buckets;
-use super::{Page, Question, SurveyError, keys, make_row};
+use super::{Page, Question, SurveyError, cluster, keys, make_row};
 use crate::storage::catalogue::hard_links::{HardLinks, OutsidePage};
 
 /// Returns the rows for the names that follow `after`.
@@ -46,8 +46,9 @@ impl<'a> Readers<'a> {
         let buckets = Buckets::read(question)?;
         let all_keys = question.access.clients.keys.iter();
         let of_keys = all_keys.flat_map(|(number, key)| keys::list_rights(question, &buckets, *number, key));
+        let mirrors = cluster::list(question)?.rows.into_iter().filter(|row| row.road() == Road::Mirror);
         let mut rows: BTreeMap<String, Vec<AccessRow>> = BTreeMap::new();
-        for row in of_keys.chain(buckets.describe_all(question)) {
+        for row in of_keys.chain(buckets.describe_all(question)).chain(mirrors) {
             if row.may().any(|ability| ability == Ability::Read) {
                 rows.entry(row.place.clone()).or_default().push(row);
             }

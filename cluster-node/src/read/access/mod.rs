@@ -106,8 +106,11 @@ pub(super) fn answer(node: &NodeContext, by: u64, read: &v1::ReadAccess) -> Answ
     let question = Question { node, access: &access, by, place: &read.place, key };
     match read_page(question, &from) {
         Ok(mut page) => {
-            if key.is_some() {
-                page.rows.retain(|row| row.who == read.key || row.road() == Road::AuthenticatedAcl);
+            if let Some(number) = key {
+                let holder = access.clients.keys.get(&number).filter(|_| number != rights::GUESTS);
+                let signs_for_s3 = holder.is_some_and(|holder| !holder.is_link() && !holder.is_group());
+                let is_open_to_key = |row: &AccessRow| signs_for_s3 && row.road() == Road::AuthenticatedAcl;
+                page.rows.retain(|row| row.who == read.key || is_open_to_key(row));
             }
             Answer::Done(outcome::Kind::Access(page))
         }

@@ -20,7 +20,8 @@ pub enum Remedy<'a> {
     EndChild { key: &'a str, id: &'a str },
     DisableUser(&'a str),
     RemoveAccessKey(&'a str),
-    SetOpenRelays(&'a str),
+    CloseRelay { key: &'a str, open_relays: &'a str },
+    CloseTopics,
     DeletePolicy(&'a str),
     CloseBucket(&'a str),
     DeleteLifecycle(&'a str),
@@ -38,7 +39,7 @@ impl<'a> Remedy<'a> {
         let source = row.source.as_str();
         Some(match row.road() {
             Road::Unspecified | Road::NoToken | Road::Machines => return None,
-            Road::HardLink if source.is_empty() => return None,
+            Road::HardLink | Road::OpenRelay if source.is_empty() => return None,
             Road::Token => Remedy::ReplaceToken,
             Road::Grant => Remedy::Revoke { key, scope: source },
             Road::Membership => Remedy::Leave { group: source, key },
@@ -52,7 +53,8 @@ impl<'a> Remedy<'a> {
             | Road::WebdavPassword
             | Road::PairedFolder => Remedy::EndChild { key, id: source },
             Road::AccessKey => Remedy::RemoveAccessKey(source),
-            Road::OpenRelay => Remedy::SetOpenRelays(source),
+            Road::OpenRelay => Remedy::CloseRelay { key, open_relays: source },
+            Road::OpenTopics => Remedy::CloseTopics,
             Road::BucketPolicy => Remedy::DeletePolicy(source),
             Road::BucketAcl | Road::AuthenticatedAcl => Remedy::CloseBucket(source),
             Road::Lifecycle => Remedy::DeleteLifecycle(source),
@@ -80,9 +82,11 @@ impl fmt::Display for Remedy<'_> {
             Remedy::EndChild { id, .. } => write!(out, "gossamer session end {id}"),
             Remedy::DisableUser(id) => write!(out, "mc admin user disable ALIAS {}", for_shell(id)),
             Remedy::RemoveAccessKey(id) => write!(out, "mc admin accesskey rm ALIAS {}", for_shell(id)),
-            Remedy::SetOpenRelays(others) => {
-                write!(out, "gossamer config set open-relays {}", for_shell(others))
+            Remedy::CloseRelay { key, open_relays } => {
+                let others: Vec<&str> = open_relays.split(',').filter(|name| *name != key).collect();
+                write!(out, "gossamer config set open-relays {}", for_shell(&others.join(",")))
             }
+            Remedy::CloseTopics => write!(out, "gossamer config set topics keys"),
             Remedy::DeletePolicy(bucket) => write!(out, "aws s3api delete-bucket-policy --bucket {bucket}"),
             Remedy::CloseBucket(bucket) => {
                 write!(out, "aws s3api put-bucket-acl --bucket {bucket} --acl private")

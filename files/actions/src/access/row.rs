@@ -117,6 +117,7 @@ fn explain(row: &AccessRow) -> String {
         Road::PairedFolder => with_device("paired folder"),
         Road::AccessKey => with_device("S3 access key"),
         Road::OpenRelay => "MQTT relay without passwords".to_owned(),
+        Road::OpenTopics => "MQTT without a key".to_owned(),
         Road::BucketPolicy => format!("S3 policy of {source}"),
         Road::BucketAcl | Road::AuthenticatedAcl => format!("S3 ACL of {source}, except private objects"),
         Road::Lifecycle => format!("S3 lifecycle rules of {source}"),

@@ -39,7 +39,9 @@ fn is_visited(road: Road) -> bool {
         // These lead to a session or a link, and hashing their passwords would take most of the time.
         Password | Invitation | GuardedLink => false,
         // No client makes these requests, or they need another machine.
-        Unspecified | NoToken | Machines | OpenRelay | Lifecycle | Hook | Mirror | Backup => false,
+        Unspecified | NoToken | Machines | OpenRelay | OpenTopics | Lifecycle | Hook | Mirror | Backup => {
+            false
+        }
     }
 }
 

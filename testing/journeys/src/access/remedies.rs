@@ -33,7 +33,8 @@ pub(super) fn apply(remedy: Remedy<'_>, office: &mut Office) -> Result<()> {
         }
         Remedy::RemoveName(name) => waiter.wait(client.delete(name, None)).map(drop),
         Remedy::ReplaceToken
-        | Remedy::SetOpenRelays(_)
+        | Remedy::CloseRelay { .. }
+        | Remedy::CloseTopics
         | Remedy::DeleteLifecycle(_)
         | Remedy::RemoveHook(_)
         | Remedy::RemoveMirror(_)
