@@ -31,7 +31,7 @@ pub use self::name::{Name, NotAName, STATE_FOLDER};
 pub use self::report::{
     Action, Event, Hold, Join, Preview, Report, RepositoryWait, Side, Stop, Trouble, Unsynced, Verb, Wait,
 };
-pub use self::sets::git::digest_index;
+pub use self::sets::git::{digest_index, read_pack_index};
 pub use self::sides::{
     Change, Clock, DiskSpace, Download, Duplicate, Feed, Folder, FolderError, Found, Identity, LocalFile,
     Marker, Part, Record, Skip, Skipped, Stamp, Store, StoreError, Touched, Transacted, Upload,

@@ -16,7 +16,7 @@
 //! - [`neighbour`]: ARP and neighbour discovery; [`shares`]: the setting of that name; [`logon`]: Samba's audit log
 //! - [`volumes`]: Docker's requests to the plugin, and what Compose prints; [`picture`]: what thumbnails are made of
 //! - [`piece`]: pieces of chunks, from disks and other nodes
-//! - [`git_index`]: the index of a git repository in a paired folder
+//! - [`git_index`]: the index of a git repository in a paired folder; [`pack_index`]: that of a pack
 //! - `libfuzzer/`: one program for each target, which only cargo-fuzz builds; the script `run` runs them
 //! - `corpus/`: inputs that once reached new code, and inputs that found a bug
 //!
@@ -58,6 +58,7 @@ pub mod mount_options;
 pub mod mqtt;
 pub mod name;
 pub mod neighbour;
+pub mod pack_index;
 pub mod patch;
 pub mod picture;
 pub mod piece;
@@ -83,7 +84,7 @@ pub mod webdav;
 pub type FuzzTarget = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [FuzzTarget; 46] = [
+pub const TARGETS: [FuzzTarget; 47] = [
     ("address", address::run),
     ("apply", apply::run),
     ("backup", backup::run),
@@ -129,6 +130,7 @@ pub const TARGETS: [FuzzTarget; 46] = [
     ("bundle", bundle::run),
     ("transaction", transaction::run),
     ("git_index", git_index::run),
+    ("pack_index", pack_index::run),
     ("piece", piece::run),
 ];
 

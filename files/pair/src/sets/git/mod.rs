@@ -19,7 +19,8 @@ pub(crate) use self::layout::{
     Role, find_git_folder, find_repository, is_hook, is_locked_by_git, is_object_store, is_shared_index,
     locate, name_head, name_lock,
 };
-pub(crate) use self::pack_index::{ObjectId, read_pack_index};
+pub(crate) use self::pack_index::ObjectId;
+pub use self::pack_index::read_pack_index;
 pub(crate) use self::packs::{
     Holding, is_optional_in_pack, is_pack_list, name_pack_files, name_pack_list, read_holding, read_pack_list,
 };

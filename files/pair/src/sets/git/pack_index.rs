@@ -15,7 +15,7 @@ const SHA256_BYTES: usize = 32;
 pub(crate) type ObjectId = [u8; SHA1_BYTES];
 
 /// `None` if it is cut short, or has another version. The name of the index tells the hash function.
-pub(crate) fn read_pack_index(name: &Name, content: &[u8]) -> Option<Vec<ObjectId>> {
+pub fn read_pack_index(name: &Name, content: &[u8]) -> Option<Vec<ObjectId>> {
     let checksum = name.leaf().strip_suffix(".idx")?.rsplit('-').next()?;
     let id_bytes = if checksum.len() == 2 * SHA256_BYTES { SHA256_BYTES } else { SHA1_BYTES };
     let (fan_out, tables) = content.strip_prefix(SIGNATURE)?.split_at_checked(FAN_OUT_BYTES)?;
