@@ -35,7 +35,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: 'No queue server hears node {{ $labels.node }} ({{ $labels.machine }})'}
       - alert: GossamerCopiesMissing
-        expr: (gossamer_node_missing_chunks > 0)
+        expr: (gossamer_node_endangered_chunks > 0)
           * on (job, instance, node) group_left (machine) gossamer_node_machine_info
         for: 15m
         labels: {severity: warning}

@@ -165,7 +165,7 @@ fn reports(description: &Description) -> impl Iterator<Item = &NodeReport> {
 /// Name, help text, and a function that returns the value if there is one.
 type Column = (&'static str, &'static str, fn(&NodeReport) -> Option<u64>);
 
-const COLUMNS: [Column; 13] = [
+const COLUMNS: [Column; 14] = [
     ("can_store", "0 if its disk is full, hangs or fails.", |it| {
         Some(u64::from(
             matches!(DiskState::of(it), DiskState::Working) || gossamer_proto::report::disk::is_waking(it),
@@ -190,6 +190,9 @@ const COLUMNS: [Column; 13] = [
         Some(it.releasable_bytes)
     }),
     ("missing_chunks", "Chunks that it should have but lacks.", |it| Some(it.missing_chunks)),
+    ("endangered_chunks", "Missing chunks that are not just being converted.", |it| {
+        Some(it.endangered_chunks())
+    }),
     ("missing_bytes", "Maximum size of its missing chunks.", |it| Some(it.missing_bytes)),
     ("bad_found_total", "Places where its disk returned damaged data.", |it| Some(it.bad_found)),
     ("bad_healed_total", "Damaged places that were repaired.", |it| Some(it.bad_healed.min(it.bad_found))),

@@ -40,7 +40,7 @@ struct Node {
     version: String,
     /// The name of its machine, if it is known.
     name: Option<String>,
-    /// Only with `copies N` or an arbiter.
+    /// Left out with `copies all`, unless there is an arbiter.
     #[serde(flatten)]
     share: Option<Share>,
 }
@@ -52,10 +52,12 @@ struct Share {
     space_bytes: u64,
     surplus_bytes: u64,
     zone: Option<String>,
+    /// Of the copies and pieces that it has yet to make for a conversion.
+    converting_bytes: u64,
 }
 
 impl Share {
-    const HEADINGS: [&str; 4] = ["DUTY", "SPACE", "SURPLUS", "ZONE"];
+    const HEADINGS: [&str; 5] = ["DUTY", "SPACE", "SURPLUS", "ZONE", "CONVERT"];
 
     fn of(share: ShareReport) -> Share {
         let duty = match share.duty() {
@@ -64,13 +66,27 @@ impl Share {
             Duty::Draining if share.is_drained => "drained",
             Duty::Draining => "draining",
         };
+        let converting_bytes = share.moving_bytes + share.uncut_bytes;
         let zone = Some(share.zone).filter(|zone| !zone.is_empty());
-        Share { duty, space_bytes: share.space_bytes, surplus_bytes: share.surplus_bytes, zone }
+        Share {
+            duty,
+            space_bytes: share.space_bytes,
+            surplus_bytes: share.surplus_bytes,
+            zone,
+            converting_bytes,
+        }
     }
 
-    fn cells(&self, exact: bool) -> [String; 4] {
+    fn cells(&self, exact: bool) -> [String; 5] {
         let zone = self.zone.as_deref().unwrap_or("-").to_owned();
-        [self.duty.to_owned(), size::of(self.space_bytes, exact), size::of(self.surplus_bytes, exact), zone]
+        let size = |bytes| size::of(bytes, exact);
+        [
+            self.duty.to_owned(),
+            size(self.space_bytes),
+            size(self.surplus_bytes),
+            zone,
+            size(self.converting_bytes),
+        ]
     }
 }
 
@@ -217,7 +233,10 @@ pub(super) async fn run(common: &Common, args: args::Nodes) -> Result<(), Failur
             .collect(),
     ];
     rows.extend(nodes.iter().map(|node| node.row(args.bytes, verbose)));
-    let numbers: Vec<usize> =
-        NUMBER_COLUMNS.into_iter().filter(|column| *column < shown).chain([shown + 2, shown + 3]).collect();
+    let numbers: Vec<usize> = NUMBER_COLUMNS
+        .into_iter()
+        .filter(|column| *column < shown)
+        .chain([shown + 2, shown + 3, shown + 5])
+        .collect();
     table::lines(&rows, &numbers).iter().try_for_each(|line| show::line(line))
 }

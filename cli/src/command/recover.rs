@@ -29,7 +29,7 @@ struct Report<'a> {
     last_entry_ms: Option<u64>,
     /// Chunks that the node lacks.
     missing_chunks: u64,
-    /// Shards of large files that are assigned to no machine that answers.
+    /// Shards of large files of which the machines that answer have no copy, or too few pieces.
     lost_shards: usize,
     /// Why the cluster must not be recovered.
     refusal: &'a Option<String>,
@@ -264,7 +264,7 @@ fn lost_content(left: &Left) -> String {
     match left.lost_shards() {
         0 => String::new(),
         shards => format!(
-            "; most large files may be lost, because no machine that answers was to store {shards} of their {SHARDS} shards (`gossamer verify` lists them once the lost machines are removed)"
+            "; most large files may be lost, because the machines that answer have no copy, or too few pieces, of {shards} of their {SHARDS} shards (`gossamer verify` lists them once the lost machines are removed)"
         ),
     }
 }

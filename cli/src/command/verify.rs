@@ -103,8 +103,8 @@ pub(super) async fn run(common: &Common) -> Result<(), Failure> {
         return Err(Failure::new(
             FAILED,
             format!(
-                "verify: {wrong} of {} nodes have errors. A node replaces a bad chunk if another has an intact copy, so run \
-                 verify again in a moment; if errors persist, `gossamer status` says why",
+                "verify: {wrong} of {} nodes have errors. A node replaces a bad chunk if the others have an intact copy or \
+                 enough pieces, so run verify again in a moment; if errors persist, `gossamer status` says why",
                 report.nodes.len()
             ),
         ));

@@ -19,6 +19,8 @@ export const title = 'Cluster';
 /** Shows the page, and returns a function that cleans it up. */
 export function show(main) {
   const totals = el('ul.totals', {});
+  const conversion = el('progress', {});
+  const converting = el('label', { hidden: true }, 'Converting large files', conversion);
   const drawing = el('div', {});
   const shares = el('p.soft', { hidden: true });
   const relays = el('div.relays', {});
@@ -34,7 +36,7 @@ export function show(main) {
   if (signedOut) main.append(signInPanel(() => { location.hash = '#/files/'; }));
   main.classList.toggle('split', signedOut);
   main.append(
-    el('section', { 'aria-labelledby': 'machines' }, el('div.heading', {}, el('h2', { id: 'machines' }, 'Machines'), add), totals, drawing, shares, table, relays),
+    el('section', { 'aria-labelledby': 'machines' }, el('div.heading', {}, el('h2', { id: 'machines' }, 'Machines'), add), totals, converting, drawing, shares, table, relays),
     applications,
     el('section', { 'aria-labelledby': 'hour' }, el('h2', { id: 'hour' }, 'The last hour'),
       el('p.soft', {}, 'Throughput is the sum of all machines, including what they send to each other.'), hour));
@@ -43,6 +45,8 @@ export function show(main) {
     if (!now.cluster) return;
     const { machines } = now.cluster;
     totals.replaceChildren(...sums(now.cluster).map(([value, label]) => el('li', {}, el('b', {}, value), ` ${label}`)));
+    converting.hidden = !now.cluster.conversion;
+    if (now.cluster.conversion) conversion.value = now.cluster.conversion.done_bytes / now.cluster.conversion.total_bytes;
     if (machines.length) drawing.replaceChildren(draw(machines, Math.max(300, drawing.clientWidth)));
     drawing.classList.toggle('stale', now.base === null);
     const server = machines.find((machine) => machine.id === now.cluster.shares?.machine);

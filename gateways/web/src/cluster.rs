@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gossamer_actions::health::Summary;
+use gossamer_actions::health::{Conversion, Summary};
 use gossamer_client::best_informed;
 use gossamer_client::endpoints::{Endpoint, Endpoints, Reach, machine_host};
 use gossamer_proto::health::connected_reports;
@@ -41,8 +41,10 @@ struct ClusterResponse<'a> {
     /// Null unless a machine serves SMB shares.
     shares: Option<ServedShares>,
     files: Files,
-    /// The space for large files, each counted once; null unless the setting `copies` is a number.
+    /// The space for large files, each counted once; null with `copies all`.
     space: Option<Space>,
+    /// Null unless large files are being converted or moved.
+    conversion: Option<Conversion>,
     can_lose: usize,
     /// Whether this connection may carry uploads: nobody else can read it, or `--plain` says that this does not matter.
     takes_uploads: bool,
@@ -159,6 +161,7 @@ impl Page {
                 .and_then(|best| best.spread.as_ref())
                 .filter(|spread| spread.copies > 0)
                 .map(|spread| Space { used: spread.used_bytes, size: spread.capacity_bytes }),
+            conversion: best.and_then(|best| best.spread.as_ref()).and_then(Conversion::of),
             takes_uploads: self.check_private(peer).is_ok(),
             public_url: self.public_url().map(|url| url.to_string()),
         }))
@@ -253,7 +256,7 @@ fn machine<'a>(
             count: report.chunk_disks.len().saturating_sub(1),
             out: report.chunk_disks.iter().filter(|disk| is_out(disk)).count(),
         }),
-        missing_chunks: Some(report.missing_chunks),
+        missing_chunks: Some(report.endangered_chunks()),
         space: report.share.as_ref().filter(|share| share.is_spread && share.space_bytes > 0).map(|share| {
             Space {
                 used: share.space_bytes.min(share.assigned_bytes + share.surplus_bytes),

@@ -14,11 +14,12 @@ use super::concern::MAX_LAG_ENTRIES;
 use super::connected_reports;
 use super::content::is_arbiter;
 use crate::history::DAY_MS;
+use crate::placement::Copies;
 use crate::report::backup::JobStatus;
 use crate::report::far::FarReplica;
 use crate::report::outage::{best_informed, replicas};
 use crate::report::redundancy::list_arrays;
-use crate::v1::{Description, NodeReport, Redundancy, Role};
+use crate::v1::{Description, NodeReport, Redundancy, Role, SpreadReport};
 
 /// A job without a schedule is never overdue. Its backup counts for this long.
 const MAX_UNSCHEDULED_AGE_MS: u64 = 30 * DAY_MS;
@@ -26,7 +27,7 @@ const MAX_UNSCHEDULED_AGE_MS: u64 = 30 * DAY_MS;
 /// How the files of a cluster are protected. It is displayed as the `safety` line of `gossamer status`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Safety {
-    /// On how many machines each file should be.
+    /// On how many machines each file should be. `copies K+M` counts as M+1, which survives as much.
     pub machines: usize,
     /// On how many of them each file is known to be.
     pub copies: usize,
@@ -36,7 +37,11 @@ pub struct Safety {
     pub far: Vec<u64>,
     /// Whether the data folders and all chunk disks of these machines survive the loss of a disk.
     pub redundancy: Redundancy,
-    /// Whether at least one of them does.
+    /// The setting `copies`, as far as the placement follows it.
+    scheme: Copies,
+    /// Whether some large files are still stored as an earlier placement wanted.
+    is_converting: bool,
+    /// Whether at least one of the folders and disks is redundant.
     has_redundant_folder: bool,
     /// The arrays below them, with their levels.
     arrays: Vec<String>,
@@ -60,9 +65,15 @@ impl Safety {
         let jobs = JobStatus::all(description).into_iter().filter(is_protective);
         let far = FarReplica::all(description).into_iter().filter(FarReplica::is_protecting);
         let arrays = reports.iter().flat_map(|report| list_arrays(report));
+        let spread = best_informed(description)?.spread.as_ref();
+        let converting = spread.filter(|spread| spread.converting_bytes > 0);
+        // Until a conversion ends, files are only as safe as their former copies or pieces make them.
+        let limit = converting.map_or(usize::MAX, |spread| spread.tolerates as usize + 1);
         Some(Safety {
             machines,
-            copies: machines.saturating_sub(holders.len() - complete.count()),
+            copies: machines.saturating_sub(holders.len() - complete.count()).min(limit),
+            scheme: spread.map_or(Copies::All, SpreadReport::scheme),
+            is_converting: converting.is_some(),
             backups: jobs.map(|status| one_line(&status.job.name)).collect(),
             far: far.map(|replica| replica.status.id).collect(),
             redundancy: weakest.unwrap_or(Redundancy::Present),
@@ -96,6 +107,9 @@ impl Safety {
     /// Where the files are, apart from backups and far replicas.
     pub(super) fn describe_place(&self) -> String {
         let Safety { machines, copies, .. } = *self;
+        if self.is_converting || self.scheme.has_parity() {
+            return self.describe_margin();
+        }
         if machines > 1 {
             return match copies {
                 0 => "no machine is known to have all files".to_owned(),
@@ -110,6 +124,23 @@ impl Safety {
             Redundancy::Present => format!("files are on {}", self.arrays.join(", ")),
             Redundancy::Absent => format!("{files} are on one disk"),
             Redundancy::Unknown => format!("{files} are on one disk, as far as Gossamer can see"),
+        }
+    }
+
+    /// What large files survive, where a number of machines would not say it.
+    fn describe_margin(&self) -> String {
+        let loss = match self.copies {
+            0 => return "some large files may be incomplete on the running machines".to_owned(),
+            1 => return "some large files may not survive the loss of a further machine".to_owned(),
+            2 => "1 machine".to_owned(),
+            copies => format!("{} machines", copies - 1),
+        };
+        if self.is_converting {
+            format!("files survive the loss of {loss} during the conversion")
+        } else if self.copies < self.machines {
+            format!("some large files may survive the loss of only {loss}")
+        } else {
+            format!("files survive the loss of {loss}, with {} pieces", self.scheme)
         }
     }
 }
@@ -136,10 +167,13 @@ fn find_holders(description: &Description) -> Option<(Vec<u64>, usize)> {
     let best = best_informed(description)?;
     let mut holders = [best.voters.clone(), replicas(description)].concat();
     let mut limit = usize::MAX;
+    // All but one of the data pieces add no safety.
+    let mut needed_others = 0;
     match &best.spread {
         Some(spread) if spread.copies > 0 => {
             holders.clone_from(&spread.assignees);
             limit = spread.copies as usize;
+            needed_others = spread.scheme().data_pieces() - 1;
         }
         None if best.share.as_ref().is_some_and(|share| share.is_spread) => return None,
         _ => {
@@ -149,13 +183,13 @@ fn find_holders(description: &Description) -> Option<(Vec<u64>, usize)> {
             }
         }
     }
-    let machines = holders.len().min(limit);
+    let machines = holders.len().saturating_sub(needed_others).min(limit);
     (machines > 0).then_some((holders, machines))
 }
 
 /// A node that is far behind the log entry `newest` does not know yet what it lacks.
 fn is_complete(report: &NodeReport, newest: u64) -> bool {
-    report.missing_chunks == 0
+    report.endangered_chunks() == 0
         && report.role() != Role::Joining
         && newest - report.applied_index <= MAX_LAG_ENTRIES
 }

@@ -197,12 +197,12 @@ fn safety(status: &Status) -> Vec<String> {
 
 /// How many chunks have too few copies. The missing copies are already being made.
 fn chunks(status: &Status, exact: bool) -> String {
-    match status.missing_chunks {
+    match status.endangered_chunks {
         0 => "  chunks    0 with too few copies".to_owned(),
-        1 => format!("  healing   1 chunk, {} to fetch", size::of(status.missing_bytes, exact)),
+        1 => format!("  healing   1 chunk, {} to fetch", size::of(status.endangered_bytes, exact)),
         more => {
             let chunks = size::count(more);
-            format!("  healing   {chunks} chunks, {} to fetch", size::of(status.missing_bytes, exact))
+            format!("  healing   {chunks} chunks, {} to fetch", size::of(status.endangered_bytes, exact))
         }
     }
 }

@@ -62,7 +62,7 @@ pub(in crate::command) struct Status {
     #[serde(flatten)]
     history: History,
     backups: Vec<JobRow>,
-    /// Only with `copies N` or an arbiter.
+    /// Left out with `copies all`, unless there is an arbiter.
     #[serde(skip_serializing_if = "Option::is_none")]
     space: Option<Space>,
     encryption: EncryptedFolders,
@@ -72,10 +72,13 @@ pub(in crate::command) struct Status {
     disk_total_bytes: u64,
     /// Of deleted files and abandoned uploads, on the same node.
     freeing_bytes: u64,
-    /// Chunks that some node should hold but does not: they have too few copies until repair has fetched them.
+    /// Chunks that some node should hold but does not.
     missing_chunks: u64,
     /// Bytes of the missing chunks, at most.
     missing_bytes: u64,
+    /// Those of them that have too few copies or pieces until repair has fetched them. The others are only being converted.
+    endangered_chunks: u64,
+    endangered_bytes: u64,
     /// Snapshots, log segments and chunks found damaged since the nodes started, and how many of them are whole again.
     bad_found: u64,
     bad_healed: u64,
@@ -203,7 +206,7 @@ impl Status {
         let best = best_informed(description);
         let members: Vec<u64> = best.map(|report| report.voters.clone()).unwrap_or_default();
         let log_index = live.iter().map(|report| report.last_log_index).max().unwrap_or(0);
-        let ready = |id: &u64| live.iter().any(|report| report.id == *id && report.missing_chunks == 0);
+        let ready = |id: &u64| live.iter().any(|report| report.id == *id && report.endangered_chunks() == 0);
         let replicas = replicas(description);
         let missing_chunks = live.iter().map(|report| report.missing_chunks).sum();
         let fullest = live.iter().min_by_key(|report| report.disk_free_bytes);
@@ -246,6 +249,8 @@ impl Status {
             freeing_bytes: fullest.map_or(0, |report| report.freeing_bytes),
             missing_chunks,
             missing_bytes: live.iter().map(|report| report.missing_bytes).sum(),
+            endangered_chunks: live.iter().map(|report| report.endangered_chunks()).sum(),
+            endangered_bytes: live.iter().map(|report| report.endangered_bytes()).sum(),
             bad_found: live.iter().map(|report| report.bad_found).sum(),
             bad_healed: live.iter().map(|report| report.bad_healed).sum(),
             healing: live.iter().map(|report| Healing::of(report)).collect(),

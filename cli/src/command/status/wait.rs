@@ -29,7 +29,7 @@ pub(in crate::command) async fn wait_until_caught_up(
     client: &Client,
     voters: usize,
 ) -> Result<Status, Failure> {
-    wait_until(common, client, voters, |status| status.lag == 0 && status.missing_chunks == 0).await
+    wait_until(common, client, voters, |status| status.lag == 0 && status.endangered_chunks == 0).await
 }
 
 async fn wait_until(

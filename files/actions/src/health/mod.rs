@@ -1,10 +1,12 @@
 //! The health of the cluster in words. [`gossamer_proto::health`] judges it.
 
+mod conversion;
 mod encryption;
 mod history;
 mod space;
 mod summary;
 
+pub use conversion::Conversion;
 pub use encryption::EncryptedFolders;
 use gossamer_proto::health::{About, Health};
 use gossamer_proto::report::outage::Outage;

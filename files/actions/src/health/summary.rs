@@ -81,7 +81,7 @@ fn sentence(description: &Description, health: &Health) -> String {
     }
     let wrong = health.concerns.first().filter(|_| !health.is_healthy);
     let wrong = wrong.map_or_else(String::new, |concern| format!("{}. ", concern.what));
-    let missing_chunks: u64 = connected_reports(description).map(|report| report.missing_chunks).sum();
+    let missing_chunks: u64 = connected_reports(description).map(|report| report.endangered_chunks()).sum();
     let is_unpaired =
         all == 1 && best_informed(description).is_some_and(|best| best.paired_partner().is_none());
     let files =

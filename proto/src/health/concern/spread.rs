@@ -1,4 +1,4 @@
-//! Concerns of a cluster with `copies N` or an arbiter.
+//! Concerns of a cluster with `copies N`, `copies K+M` or an arbiter.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +23,7 @@ pub(super) fn unreadable(state: &ClusterState<'_>) -> Option<Concern> {
     let shards = state.best.spread.as_ref()?.unheard_shards;
     (shards > 0).then(|| {
         let next = format!(
-            "{shards} of their {SHARDS} shards are only on unreachable machines: start them. If they are gone, {WAY_BACK_FOR_CONTENT}"
+            "{shards} of their {SHARDS} shards need unreachable machines: start them. If they are gone, {WAY_BACK_FOR_CONTENT}"
         );
         Concern::problem(About::Chunks, "large files may be unreadable", next)
     })
@@ -44,12 +44,11 @@ pub(super) fn arbiter_alone(state: &ClusterState<'_>) -> Option<Concern> {
     Some(Concern::problem(About::Chunks, "only the arbiter votes", next))
 }
 
-fn too_few(SpreadReport { copies, assignees, .. }: &SpreadReport) -> Option<Concern> {
-    (assignees.len() < *copies as usize).then(|| {
-        let next = format!(
-            "there are {} for {copies} copies: add one, or change the setting `copies`",
-            assignees.len()
-        );
+fn too_few(spread: &SpreadReport) -> Option<Concern> {
+    let copies = spread.scheme();
+    let machines = spread.assignees.len();
+    (machines < copies.machines()?).then(|| {
+        let next = format!("there are {machines} for `copies {copies}`: add one, or change that setting");
         Concern::problem(About::Chunks, "too few machines store data", next)
     })
 }

@@ -144,8 +144,9 @@ fn unable(report: &NodeReport, state: &ClusterState<'_>) -> Option<Concern> {
 
 /// Chunks with too few copies.
 fn chunks(state: &ClusterState<'_>) -> Option<Concern> {
-    let missing: Vec<&&NodeReport> = state.live.iter().filter(|report| report.missing_chunks > 0).collect();
-    let count: u64 = missing.iter().map(|report| report.missing_chunks).sum();
+    let missing: Vec<&&NodeReport> =
+        state.live.iter().filter(|report| report.endangered_chunks() > 0).collect();
+    let count: u64 = missing.iter().map(|report| report.endangered_chunks()).sum();
     let what = match count {
         0 => return None,
         1 => "1 chunk has too few copies".to_owned(),
@@ -153,7 +154,8 @@ fn chunks(state: &ClusterState<'_>) -> Option<Concern> {
     };
     let ids: Vec<u64> = missing.iter().map(|report| report.id).collect();
     let full = || missing.iter().filter(|report| is_full(report)).map(|report| report.id);
-    let is_any_complete = state.live.iter().any(|report| report.missing_chunks == 0 && !is_arbiter(report));
+    let is_any_complete =
+        state.live.iter().any(|report| report.endangered_chunks() == 0 && !is_arbiter(report));
     let next = match (state.live.len(), ids.len()) {
         _ if full().next().is_some() => {
             format!(
@@ -195,9 +197,11 @@ fn stuck(state: &ClusterState<'_>) -> Option<Concern> {
     let longest = stuck.iter().map(|report| report.healing_idle_ms).max()?;
     let ids: Vec<u64> = stuck.iter().map(|report| report.id).collect();
     let full: Vec<u64> = stuck.iter().filter(|report| is_full(report)).map(|report| report.id).collect();
+    let is_converting = stuck.iter().all(|report| report.endangered_chunks() == 0);
     let why = match (full.is_empty(), state.silent.is_empty(), state.has_leader) {
         (false, ..) => format!("no room on the disk of {}: make some there", state.names.nodes(&full)),
         _ if let Some(advice) = beyond_share(&stuck, state) => advice,
+        (_, true, _) if is_converting => "see the log there".to_owned(),
         (_, false, _) => "no running node has it: start the unreachable nodes".to_owned(),
         (_, true, true) => format!("no node has it: {WAY_BACK_FOR_CONTENT}"),
         (_, true, false) => "no node has it".to_owned(),
@@ -207,7 +211,8 @@ fn stuck(state: &ClusterState<'_>) -> Option<Concern> {
         state.names.nodes(&ids),
         age(longest)
     );
-    Some(Concern::warning(About::Chunks, "healing makes no progress", next))
+    let what = if is_converting { "the conversion makes no progress" } else { "healing makes no progress" };
+    Some(Concern::warning(About::Chunks, what, next))
 }
 
 /// Disks on which data was found damaged.

@@ -148,3 +148,29 @@ fn only_a_machine_that_has_the_files_counts() {
     lab.nodes[3].connected = false;
     assert_eq!(line(&lab), "some files may be on only 1 of 2 machines");
 }
+
+#[test]
+fn parity_counts_the_pieces_to_spare() {
+    let mut lab = cluster(5);
+    let spread = SpreadReport {
+        copies: 3,
+        data_pieces: 3,
+        assignees: (1..=5).collect(),
+        tolerates: 2,
+        can_seal: true,
+        ..SpreadReport::default()
+    };
+    node(&mut lab, 1).spread = Some(spread.clone());
+    assert_eq!(line(&lab), "files survive the loss of 2 machines, with 3+2 pieces");
+    node(&mut lab, 2).missing_chunks = 7;
+    assert_eq!(line(&lab), "some large files may survive the loss of only 1 machine");
+    lab.nodes[2].connected = false;
+    assert_eq!(line(&lab), "some large files may not survive the loss of a further machine");
+
+    // What is missing only in its new form makes nothing unhealthy, but is not yet as safe as the setting says.
+    lab.nodes[2].connected = true;
+    node(&mut lab, 2).share = Some(ShareReport { moving_chunks: 7, ..ShareReport::default() });
+    node(&mut lab, 1).spread = Some(SpreadReport { converting_bytes: 1, tolerates: 1, ..spread });
+    assert_eq!(line(&lab), "files survive the loss of 1 machine during the conversion");
+    assert_eq!(alerts(&lab), [""; 0]);
+}
