@@ -223,14 +223,14 @@ pub(crate) enum ConfigAction {
     },
     /// Change one setting
     #[command(
-        after_help = "Examples:\n  gossamer config set voters 3\n  gossamer config set replace-after 5m\n  gossamer config set scrub-rate 50MiB"
+        after_help = "Examples:\n  gossamer config set voters 3\n  gossamer config set replace-after 5m\n  gossamer config set scrub-rate 50MiB\n  gossamer config set copies 2+1"
     )]
     Set {
         /// Name of the setting
         key: String,
         /// A number, word, duration (90s, 5m) or address; for registry-key, a file with the key. An empty value unsets an address or key, and `default` resets a number
         value: String,
-        /// Do not ask before lowering `copies` or `keep`
+        /// Do not ask before lowering `copies` or `keep`, or before turning parity on
         #[arg(long)]
         yes: bool,
     },

@@ -24,10 +24,10 @@ pub(crate) struct Provision {
     /// Make a far replica an ordinary member
     #[arg(long, conflicts_with = "far")]
     no_far: bool,
-    /// Group of machines that may fail together, or `none`; with `copies N`, copies are placed in different zones
+    /// Group of machines that may fail together, or `none`; unless `copies` is all, copies and pieces are spread over the zones
     #[arg(long, value_name = "NAME", value_parser = zone)]
     zone: Option<String>,
-    /// Maximum space for large files on this machine, or `auto`; applies with `copies N`, or on an arbiter
+    /// Maximum space for large files on this machine, or `auto`; with `copies all`, it applies only to an arbiter
     #[arg(long, value_name = "SIZE", value_parser = space)]
     space: Option<Space>,
 }

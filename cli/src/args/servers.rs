@@ -213,7 +213,7 @@ pub(crate) enum NodeAction {
         nodes vote.\n\
         The node's data folder cannot rejoin. To add the machine as a new node, empty the folder and run `gossamer up --token-file FILE`.")]
     Remove(RemoveNode),
-    /// Move a node's large files to other nodes, and wait until done; requires `copies N`
+    /// Move a node's large files to other nodes, and wait until done; not needed with `copies all`
     #[command(after_help = "Example:\n  gossamer node drain pc3 && gossamer node remove pc3")]
     Drain(DrainNode),
 }

@@ -68,7 +68,7 @@ async fn set(common: &Common, key: &str, value: &str, yes: bool) -> Result<(), F
     let number = settings::parse_number(setting, value)?;
     let client = client(common).await?;
     match setting {
-        Setting::Copies if !yes => copies::confirm_lowering(&client, number).await?,
+        Setting::Copies => copies::confirm_change(common, &client, number, yes).await?,
         Setting::Keep if !yes => keep::confirm_for_cluster(&client, number).await?,
         _ => {}
     }
@@ -88,6 +88,9 @@ async fn reset(common: &Common, setting: Setting, yes: bool) -> Result<(), Failu
     if setting == Setting::Keep && !yes {
         let default_ms = read_one(&client, setting).await?.default_value;
         keep::confirm_for_cluster(&client, default_ms.unwrap_or_else(|| setting.default_value())).await?;
+    }
+    if setting == Setting::Copies {
+        copies::confirm_change(common, &client, setting.default_value(), yes).await?;
     }
     client.reset_setting(setting).await?;
     print_changed(common, &Row::of(read_one(&client, setting).await?))

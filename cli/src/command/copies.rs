@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use gossamer_actions::settings::CopiesChange;
 use gossamer_client::{Client, DrainProgress};
 use gossamer_proto::health::connected_reports;
 use gossamer_proto::limits::{CLIENT_PATIENCE, RPC};
-use gossamer_proto::setting::Setting;
 use gossamer_proto::v1::Description;
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
@@ -27,17 +27,22 @@ struct Drained {
     drained: bool,
 }
 
-/// Asks the user if the cluster is to keep fewer copies than now.
-pub(super) async fn confirm_lowering(client: &Client, copies: u64) -> Result<(), Failure> {
-    let settings = client.settings().await?;
-    let now = settings
-        .iter()
-        .find(|setting| setting.key == Setting::Copies.key())
-        .map_or(0, |setting| setting.value);
-    if copies == 0 || (1..=copies).contains(&now) {
-        return Ok(());
+/// Tells what this value of the setting `copies` means, and asks the user unless `yes` is given or nothing gets less safe.
+pub(super) async fn confirm_change(
+    common: &Common,
+    client: &Client,
+    value: u64,
+    yes: bool,
+) -> Result<(), Failure> {
+    let change = Box::pin(CopiesChange::plan(client, value)).await?;
+    let question = if yes { None } else { change.question()? };
+    if question.is_some() || !common.quiet {
+        change.consequences().iter().for_each(|line| tell!("{line}"));
     }
-    question::confirm(&format!("keep only {copies} copies of large files, so that losing {copies} machines at once loses most of them")).await
+    match question {
+        Some(question) => question::confirm(&question).await,
+        None => Ok(()),
+    }
 }
 
 /// Whether some content of large files is only on machines that do not answer.

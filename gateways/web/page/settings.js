@@ -1,6 +1,7 @@
 /** The settings of the cluster, each saved separately. */
 
 import { ask } from './api.js';
+import { ask as askUser } from './dialog.js';
 import { el } from './elements.js';
 
 /** @typedef {{name: string, group: string, value: string, default: string, help: string, values?: string[]}} Setting */
@@ -18,6 +19,22 @@ function showGroups(all) {
   const titles = [...new Set(all.map(({ group }) => group))];
   const sorted = [...all].sort((one, other) => one.name.localeCompare(other.name));
   return titles.flatMap((title) => [el('h3', {}, title), el('ul.lines', {}, sorted.filter(({ group }) => group === title).map(setting))]);
+}
+
+/**
+ * Shows what a change means. Resolves to whether the user wants it.
+ * @param {string} name
+ * @param {{consequences: string[], question: string | null}} preview
+ * @returns {Promise<boolean>}
+ */
+function confirmChange(name, { consequences, question }) {
+  if (!consequences.length && !question) return Promise.resolve(true);
+  const sentence = (text) => text[0].toUpperCase() + text.slice(1);
+  const content = [el('ul', {}, consequences.map((line) => el('li', {}, sentence(line)))), question && el('p', {}, `${sentence(question)}?`)];
+  return new Promise((resolve) => {
+    const { dialog } = askUser({ title: `Change ${name}`, content, button: 'Change', danger: Boolean(question), act: () => resolve(true) });
+    dialog.addEventListener('close', () => resolve(false));
+  });
 }
 
 function setting({ name, value, default: usual, help, values }) {
@@ -39,12 +56,16 @@ function setting({ name, value, default: usual, help, values }) {
   const put = async (next) => {
     save.disabled = reset.disabled = true;
     try {
-      await ask('PUT', `/api/settings/${encodeURIComponent(name)}`, { value: next });
-      saved = next ?? usual ?? '';
+      const path = `/api/settings/${encodeURIComponent(name)}`;
+      const confirmed = await confirmChange(name, await ask('PUT', path, { value: next, dry_run: true }));
+      if (confirmed) {
+        await ask('PUT', path, { value: next, confirmed });
+        saved = next ?? usual ?? '';
+      }
       input.value = saved;
       changed();
       state.className = 'soft';
-      state.textContent = 'Saved';
+      state.textContent = confirmed ? 'Saved' : '';
     } catch (problem) {
       state.className = 'error';
       state.textContent = problem.message;

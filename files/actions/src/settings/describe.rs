@@ -1,6 +1,7 @@
 //! Settings with their values and explanations.
 
 use gossamer_client::SettingInfo;
+use gossamer_proto::placement::{Copies, MAX_DATA_PIECES, MAX_PARITY_PIECES};
 use gossamer_proto::serving::exposure::Settings;
 use gossamer_proto::setting::{Allowed, DefaultText, Form, Secrecy, Setting, TextSetting};
 use serde::Serialize;
@@ -95,6 +96,10 @@ impl FormField {
             if let Allowed::OneOf(numbers) = setting.entry().value.allowed {
                 values = numbers.iter().map(|number| shown(setting, *number)).collect();
             }
+            if setting == Setting::Copies {
+                let codes = |data| (1..=MAX_PARITY_PIECES).map(move |parity| Copies::Parity { data, parity });
+                values.extend((2..=MAX_DATA_PIECES).flat_map(codes).map(|copies| copies.to_string()));
+            }
         }
         let row = Row::of(info);
         FormField { name: row.key, group, value: row.value, default, help: row.explanation, values }
@@ -119,7 +124,10 @@ mod tests {
             let field = FormField::of(info, &Settings::default());
             format!("{}: {} ({}) [{}]", field.group, field.value, field.default, field.values.join(" "))
         };
-        assert_eq!(describe("copies", true), "Machines and copies: all (all) [all 2 3 4 5 6 7]");
+        assert_eq!(
+            describe("copies", true),
+            "Machines and copies: all (all) [all 2 3 4 5 6 7 2+1 2+2 3+1 3+2 4+1 4+2 5+1 5+2 6+1 6+2]"
+        );
         assert_eq!(describe("keep", false), format!("Undo and locks: {0} ({0}) []", shown(Setting::Keep, 0)));
         assert_eq!(describe("chunks", false), "Network: encrypted (encrypted) [encrypted plain]");
         assert_eq!(describe("s3", false), "S3:  (off) [on off]");

@@ -1,9 +1,11 @@
 //! Settings of the whole cluster, as people read and type them.
 
+mod copies;
 mod describe;
 mod number;
 mod text;
 
+pub use copies::CopiesChange;
 pub use describe::{FormField, Row};
 use gossamer_proto::setting::{Form, Setting, TextSetting};
 pub use number::{parse_number, shown};
@@ -37,12 +39,6 @@ impl Change {
         if is_default {
             return Ok(Change::Reset(setting));
         }
-        let number = parse_number(setting, value)?;
-        if setting == Setting::Copies && number > 0 {
-            return Err(usage(format!(
-                "this may delete copies, so it is set by a command that asks first: gossamer config set copies {number}"
-            )));
-        }
-        Ok(Change::Number(number))
+        Ok(Change::Number(parse_number(setting, value)?))
     }
 }
