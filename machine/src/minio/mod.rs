@@ -4,7 +4,7 @@
 //! - this file: what the mode is configured with, and the checks of its folder; `setup`: root key and settings
 //! - [`environment`]: MinIO's variables; `access_keys`: those of the root user, while its key is replaced
 //! - `layout`: the drives of the command; `hosts`: which of its hosts this is; `census`: whether the first one founds a cluster (ADR 118)
-//! - `buckets`: those that a start creates; `redundancy`: the warning of fewer copies than MinIO would keep
+//! - `buckets`: those that a start creates; `redundancy`: the parity of a new cluster, and the warning of less than MinIO would keep
 //!
 //! # Invariants
 //! - A folder with MinIO's own data is not changed.

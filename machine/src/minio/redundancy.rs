@@ -1,6 +1,6 @@
-//! Warns while the cluster survives the loss of fewer drives than MinIO would with the same command.
+//! Chooses the parity of a new cluster, and warns while a cluster survives the loss of fewer drives than MinIO would with the same command.
 //!
-//! MinIO spreads parity over all drives, even over those of one host. Here each machine stores a chunk once.
+//! MinIO spreads parity over all drives, even over those of one host. Here each machine stores one copy or piece of a chunk.
 //!
 //! # What it does not guarantee
 //! - A warning from three copies on. They survive any two drives or machines, while MinIO survives up to four drives (ADR 118).
@@ -10,6 +10,7 @@ use std::time::Duration;
 use gossamer_client::Client;
 use gossamer_cluster_node::identity::Member;
 use gossamer_proto::health::heard;
+use gossamer_proto::placement::{Copies, MAX_DATA_PIECES};
 use gossamer_proto::report::outage::leader;
 use gossamer_proto::v1::Description;
 use gossamer_world::alerts::{About, Alert, Alerts};
@@ -33,12 +34,7 @@ pub(crate) struct Redundancy {
 impl Redundancy {
     /// `None` for a single drive, with which MinIO has no redundancy either.
     pub(crate) fn of(mode: &Mode, alerts: &Alerts) -> Option<Redundancy> {
-        // By default, MinIO survives one of two or three drives, and at least two of more.
-        let wanted_copies = match mode.drive_count {
-            0 | 1 => return None,
-            2 | 3 => 2,
-            _ => 3,
-        };
+        let wanted_copies = usize::from(count_spare_drives(mode.drive_count)?) + 1;
         let listed_hosts = mode.hosts.as_ref().map_or(1, Hosts::count);
         Some(Redundancy { drives: mode.drive_count, listed_hosts, wanted_copies, alerts: alerts.clone() })
     }
@@ -60,10 +56,10 @@ impl Redundancy {
         if copies >= *wanted_copies {
             return self.alerts.clear(ALERT_KEY);
         }
-        let stored = if copies > 1 { "twice" } else { "once" };
+        let loss = if copies > 1 { "only one machine" } else { "no machine" };
         let next = format!(
-            "MinIO would keep parity on the {drives} drives. Here a file is stored {stored}, and never twice on one machine; \
-             {wanted_copies} machines that each hold a copy make up for that"
+            "MinIO would keep parity on the {drives} drives. Here the drives of one machine do not protect each other, and files \
+             survive the loss of {loss}; {wanted_copies} machines that each hold a copy make up for that"
         );
         let alert = Alert::warning(About::Spare, ALERT_KEY, next);
         if !self.alerts.current().contains(&alert) {
@@ -73,8 +69,39 @@ impl Redundancy {
     }
 }
 
-/// How many running machines store each file. `None` without a leader.
+/// By default, MinIO survives the loss of one of two or three drives, and of at least two of more.
+fn count_spare_drives(drives: usize) -> Option<u8> {
+    match drives {
+        0 | 1 => None,
+        2 | 3 => Some(1),
+        _ => Some(2),
+    }
+}
+
+/// The parity for a new cluster of so many hosts and drives. `None` if only whole copies would avoid the warning.
+pub(super) fn choose_parity(hosts: usize, drives: usize) -> Option<Copies> {
+    let parity = count_spare_drives(drives)?;
+    let data = u8::try_from(hosts).unwrap_or(u8::MAX).checked_sub(parity)?.min(MAX_DATA_PIECES);
+    (data > 1).then_some(Copies::Parity { data, parity })
+}
+
+/// How many running machines store each file; `copies K+M` counts as M+1. `None` without a leader.
 fn count_copies(cluster: &Description) -> Option<usize> {
     let limit = leader(cluster)?.spread.as_ref().map(|spread| spread.copies as usize);
     Some(heard(cluster).len().min(limit.filter(|copies| *copies > 0).unwrap_or(usize::MAX)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn parity_survives_as_many_drives_as_the_warning_asks() {
+        let choose = |hosts, drives| choose_parity(hosts, drives).unwrap_or(Copies::All).to_string();
+        let commands = [(1, 4), (2, 2), (2, 4), (3, 3), (3, 6), (4, 4), (4, 8), (5, 5), (8, 8), (16, 64)];
+        assert_eq!(
+            commands.map(|(hosts, drives)| choose(hosts, drives)),
+            ["all", "all", "all", "2+1", "all", "2+2", "2+2", "3+2", "6+2", "6+2"]
+        );
+    }
 }

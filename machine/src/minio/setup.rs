@@ -4,27 +4,31 @@
 //! - Every step can be repeated, so the next start completes one that was cut short.
 //! - Only the founder, or the first listed host, changes key and settings. Machines with different variables would undo each other's changes.
 //! - Listed hosts get their root key, and so serve S3, only once the cluster can do without one of three or more of them.
+//! - Only a cluster without a root key and without buckets is given parity.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use gossamer_client::{AskError, Client, Kind, Login, SettingsError};
-use gossamer_proto::health::heard;
+use gossamer_proto::health::{connected_reports, heard};
 use gossamer_proto::history::SHORT_KEEP_MS;
 use gossamer_proto::identity::token::{NameError, Token};
 use gossamer_proto::identity::trust::Trust;
 use gossamer_proto::level;
+use gossamer_proto::placement::Copies;
 use gossamer_proto::report::outage::leader;
 use gossamer_proto::rights::{EVERYTHING, Rights};
 use gossamer_proto::serving::exposure::Exposure;
 use gossamer_proto::setting::{OFF, ON, PLAIN_LAN, Setting, TLS_LAN, TextSetting};
 use gossamer_proto::transport::channel::Channels;
+use gossamer_proto::v1::{NodeReport, Role};
 use gossamer_s3::{Server, import};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use super::access_keys::{AccessKeysError, RootAccessKeys};
+use super::redundancy::choose_parity;
 use super::{Mode, NewBucket, ROOT_KEY, RootUser};
 use crate::{Config, Error, Event, Events};
 
@@ -134,6 +138,9 @@ impl Setup {
                     && !cluster.has_root_key().await?
                 {
                     until("the other hosts to join", || cluster.has_spare(hosts.count())).await?;
+                    if let Some(copies) = choose_parity(hosts.count(), self.mode.drive_count) {
+                        Box::pin(cluster.begin_with(copies)).await?;
+                    }
                 }
                 cluster.shorten_undo().await?;
                 cluster.store(&self.mode.settings, &self.defaults).await?;
@@ -198,6 +205,34 @@ impl Cluster {
         let Some(leader) = leader(&cluster).filter(|leader| !leader.joint) else { return false };
         let has_voters = leader.voters.len() >= SAFE_VOTERS.min(leader.voter_target as usize);
         heard(&cluster).len() >= hosts.min(SAFE_VOTERS) && (has_voters || hosts < SAFE_VOTERS)
+    }
+
+    /// Sets `copies` once enough hosts have joined, unless the cluster is in use or its owner has chosen.
+    async fn begin_with(&self, copies: Copies) -> Result<(), SetupError> {
+        let key = Setting::Copies.key();
+        let is_chosen = self.client.settings().await?.iter().any(|info| info.key == key && info.is_set);
+        if is_chosen || !self.client.bucket_histories().await?.is_empty() {
+            return Ok(());
+        }
+        until("all hosts to join", || self.has_members(copies.machines().unwrap_or(0))).await?;
+        match self.client.configure(key, copies.to_setting()).await {
+            // The level is held back, or a host has no space for large files.
+            Err(error) if error.kind() == Kind::Refused => {
+                tracing::warn!(%error, "every host stores every file, instead of `copies {copies}`");
+            }
+            configured => configured?,
+        }
+        Ok(())
+    }
+
+    /// Whether so many members have caught up, and so can tell the leader their space.
+    async fn has_members(&self, count: usize) -> bool {
+        let Ok(cluster) = self.client.describe().await else { return false };
+        let is_member = |report: &&NodeReport| {
+            matches!(report.role(), Role::Leader | Role::Voter | Role::Replica)
+                && report.share.as_ref().is_some_and(|share| share.is_settled)
+        };
+        connected_reports(&cluster).filter(is_member).count() >= count
     }
 
     async fn has_root_key(&self) -> Result<bool, AskError> {

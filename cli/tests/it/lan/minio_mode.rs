@@ -278,6 +278,8 @@ fn listed_hosts() {
     lab.end("h2");
     ["h2", "h4"].into_iter().for_each(start);
     assert_eq!(first_answer(|| request("PUT", 2, "app", "")), 200);
+    let read_copies = || clients.run("h2", &["config", "get", "copies"]).ok().text();
+    assert_eq!(read_copies(), "2+2\n");
     let large = lab.path("h4").join("large");
     fs::write(&large, vec![7; 3 << 20]).unwrap();
     assert_eq!(request("PUT", 2, "app/large", &format!("@{}", large.display())), 200);
@@ -299,4 +301,11 @@ fn listed_hosts() {
     }
     let status = wait("the status", || clients.status("h1")).to_string();
     assert!(!status.contains(LESS_REDUNDANCY), "{status}");
+
+    // A cluster that is in use keeps its setting, even the default.
+    clients.run("h2", &["config", "set", "copies", "default"]).ok();
+    lab.end("h1");
+    start("h1");
+    assert_eq!(first_answer(|| request("GET", 1, "app/large", "")), 200);
+    assert_eq!(read_copies(), "all\n");
 }
