@@ -76,7 +76,7 @@ long_windows() {
 long_releases() {
     find_releases
     GOSSAMER_RELEASES=$releases \
-        suite gossamer --test it -- lan::releases:: lan::rise:: lan::relays::beside copies::in_an history::keys::in_an outdated::
+        suite gossamer --test it -- lan::releases:: lan::rise:: lan::relays::beside copies::in_an copies::parity::interfaces::a_client history::keys::in_an outdated::
 }
 
 long_sizes() {
@@ -121,6 +121,8 @@ long_spread() {
     nemesis run --seconds 1200 --chunk-disks 2 --copies 2
     nemesis run --seconds 1200 --copies 3 --arbiter
     nemesis run --seconds 1200 --chunk-disks 2 --nodes 3 --arbiter
+    nemesis run --seconds 1200 --chunk-disks 2 --copies 3+2
+    nemesis run --seconds 1200 --nodes 3 --copies 2+1
 }
 
 long_back() { nemesis back --rounds 100; }

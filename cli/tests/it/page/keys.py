@@ -74,6 +74,11 @@ def settles(page, other):
     page.keyboard.press("Enter")
     shown(page, "Saved")
     assert b"30" in gossamer("config", "get", "scrub-rate")
+    page.get_by_label("copies", exact=True).select_option("2")
+    page.get_by_role("button", name="Save").click()
+    shown(page, "After, with copies 2: capacity")
+    page.get_by_role("button", name="Cancel").click()
+    assert gossamer("config", "get", "copies").strip() == b"all"
     page.get_by_role("link", name="Alerts").click()
     page.get_by_role("button", name="New receiver").click()
     page.get_by_label("Name", exact=True).fill("phone")

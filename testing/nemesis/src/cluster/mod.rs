@@ -19,6 +19,7 @@ use gossamer_client::{Client, Config};
 use gossamer_proto::identity::token::Token;
 use gossamer_proto::identity::trust::Trust;
 use gossamer_proto::limits::CLIENT_PATIENCE;
+use gossamer_proto::placement::Copies;
 use gossamer_world::World;
 
 pub use disks::may_carry_on;
@@ -48,9 +49,9 @@ pub struct Spread {
     /// Further disks in each machine, which fail, hang and are drained if there are at least two
     #[arg(long, default_value_t = 0)]
     pub chunk_disks: u8,
-    /// The setting `copies`; default: all
+    /// The setting `copies`; default: all. With K+M, it changes during the run
     #[arg(long)]
-    pub copies: Option<u8>,
+    pub copies: Option<Copies>,
     /// Make the last of the first nodes an arbiter
     #[arg(long)]
     pub arbiter: bool,
@@ -133,12 +134,12 @@ impl Cluster {
         Ok(cluster)
     }
 
-    fn set_copies(&self, copies: u8) -> anyhow::Result<()> {
+    fn set_copies(&self, copies: Copies) -> anyhow::Result<()> {
         let runtime = HostRuntime::enter(&self.lab, self.clients())?;
         let admin = self.connect(&runtime, 1, WAIT_TIMEOUT)?.remove(0);
         let configure = async move {
             admin.configure("rebuild-after", REBUILD_AFTER_MS).await?;
-            admin.configure("copies", copies.into()).await
+            admin.configure("copies", copies.to_setting()).await
         };
         runtime.run(configure).context("copies")
     }
@@ -180,9 +181,14 @@ impl Cluster {
         Host(self.plan.nodes + self.plan.spare + 3)
     }
 
-    /// Whether the setting `copies` is a number.
+    /// Whether the setting `copies` is not `all`.
     pub fn is_spread(&self) -> bool {
-        self.plan.spread.copies.is_some()
+        self.plan.spread.copies.is_some_and(|copies| copies != Copies::All)
+    }
+
+    /// Whether the cluster began with `copies K+M`.
+    pub fn has_parity(&self) -> bool {
+        self.plan.spread.copies.is_some_and(Copies::has_parity)
     }
 
     /// Which programs run on which machines.

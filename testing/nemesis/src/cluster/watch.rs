@@ -197,6 +197,10 @@ impl Observation {
         let is_up_to_date = |report: &NodeReport| {
             report.term == leader.term && report.applied_index + 20 > last && report.missing_chunks == 0
         };
-        !leader.joint && self.reports.values().all(is_up_to_date)
+        // A node that was wiped keeps its shards for a while, and meanwhile no other one misses them.
+        let spread = leader.spread.iter().filter(|spread| spread.copies > 0);
+        let mut assignees = spread.flat_map(|spread| &spread.assignees);
+        let is_placed = assignees.all(|id| self.reports.values().any(|report| report.id == *id));
+        !leader.joint && is_placed && self.reports.values().all(is_up_to_date)
     }
 }

@@ -2,11 +2,12 @@
 //! combination that [`Injector::begin`] allows may lose an acknowledged write or return stale data.
 //!
 //! - [`cuts`]: links and what happens on them; [`processes`]: kills, pauses, stops, wipes; [`members`]: nodes that join
-//!   and leave
+//!   and leave; [`copies`]: conversions
 //! - [`disks`]: power, syncs, space and bits; [`chunk_disks`]: one of several disks; [`clocks`]: the time of day
 
 mod chunk_disks;
 pub mod clocks;
+mod copies;
 mod cuts;
 mod disks;
 mod members;
@@ -98,11 +99,13 @@ pub enum Kind {
     DrainChunkDisk,
     /// A node's wall clock is an hour ahead or behind.
     JumpClock,
+    /// The setting `copies` gets another value.
+    ChangeCopies,
 }
 
 impl Kind {
     /// All kinds of faults.
-    pub const ALL: [Kind; 34] = [
+    pub const ALL: [Kind; 35] = [
         Kind::KillLeader,
         Kind::KillFollower,
         Kind::KillMajority,
@@ -137,6 +140,7 @@ impl Kind {
         Kind::HangChunkDisk,
         Kind::DrainChunkDisk,
         Kind::JumpClock,
+        Kind::ChangeCopies,
     ];
 
     /// The kinds that a cluster of this layout and size can be subjected to.
@@ -160,6 +164,7 @@ impl Kind {
                 cluster.chunk_disks(Host(1)).len() > 1
             }
             Kind::JumpClock => cluster.has_clocks(),
+            Kind::ChangeCopies => cluster.has_parity(),
             _ => true,
         };
         Kind::ALL.into_iter().filter(fits).collect()
@@ -177,6 +182,7 @@ pub struct ActiveFault {
 
 /// How to undo a fault.
 enum Undo {
+    Nothing,
     StartNodes(Vec<Host>),
     StartQueue(Host),
     Resume(Process),
@@ -272,6 +278,7 @@ impl<'a> Injector<'a> {
             FullLeaderDisk => self.disable_leader(disks::fill)?,
             FailChunkDisk | HangChunkDisk | DrainChunkDisk => self.break_chunk_disk(kind)?,
             JumpClock => self.jump()?,
+            ChangeCopies => self.change_copies()?,
         };
         Ok(undo.map(|undo| ActiveFault { kind, until: Instant::now() + lasts, undo }))
     }
@@ -280,6 +287,7 @@ impl<'a> Injector<'a> {
     pub fn repair(&mut self, broken: ActiveFault) -> anyhow::Result<()> {
         let lab = &self.cluster.lab;
         match broken.undo {
+            Undo::Nothing => {}
             Undo::StartNodes(hosts) => {
                 for host in hosts {
                     self.cluster.start_node(host)?;

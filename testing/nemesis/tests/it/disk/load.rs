@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use blake3::Hash;
 use bytes::Bytes;
 use gossamer_client::{Client, Info, Kind, PutOptions};
+use gossamer_proto::placement::is_bulk;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use tokio::runtime::Runtime;
@@ -36,6 +37,8 @@ pub(super) struct Workload {
 struct Progress {
     journal: Mutex<Journal>,
     acknowledged: AtomicU64,
+    /// The part of them that were large files.
+    acknowledged_large: AtomicU64,
     read: AtomicU64,
     idle_workers: watch::Sender<u64>,
 }
@@ -59,8 +62,8 @@ impl Workload {
         let runtime = Runtime::new().unwrap();
         let (pause, paused) = watch::channel(false);
         let (idle_workers, idle_count) = watch::channel(0);
-        let (journal, acknowledged, read) = Default::default();
-        let progress = Arc::new(Progress { journal, acknowledged, read, idle_workers });
+        let (journal, acknowledged, acknowledged_large, read) = Default::default();
+        let progress = Arc::new(Progress { journal, acknowledged, acknowledged_large, read, idle_workers });
         let mut tasks = JoinSet::new();
         for number in 0..SMALL_WRITERS + LARGE_WRITERS + READERS {
             let worker = Worker {
@@ -85,6 +88,14 @@ impl Workload {
     pub(super) fn wait_for_puts(&self, puts: u64) {
         let until = self.acknowledged() + puts;
         wait("puts to be acknowledged", || (self.acknowledged() >= until).then_some(()));
+    }
+
+    /// Waits until this many more puts of large files are acknowledged.
+    #[track_caller]
+    pub(super) fn wait_for_large_puts(&self, puts: u64) {
+        let count = || self.progress.acknowledged_large.load(Ordering::Relaxed);
+        let until = count() + puts;
+        wait("large puts to be acknowledged", || (count() >= until).then_some(()));
     }
 
     /// Puts acknowledged so far.
@@ -156,7 +167,10 @@ impl Workload {
                     violations.push(format!("{name}: version {version} was read, and it is gone"));
                 }
             }
-            for (name, (version, hash)) in written.iter().step_by(5) {
+            // Only large files can have a record without their content.
+            let is_large = |name: &String| there.get(name).is_some_and(|info| is_bulk(info.size));
+            let sample = written.iter().enumerate().filter(|(at, (name, _))| at % 5 == 0 || is_large(name));
+            for (_, (name, (version, hash))) in sample {
                 match client.get_bytes(name, 8 << 20).await {
                     Ok((_, bytes)) if blake3::hash(&bytes) == *hash => {}
                     got => violations.push(format!(
@@ -239,6 +253,7 @@ impl Worker {
             journal.violations.push(format!("{name}: version {version} after {before}"));
         }
         self.progress.acknowledged.fetch_add(1, Ordering::Relaxed);
+        self.progress.acknowledged_large.fetch_add(is_bulk(length as u64).into(), Ordering::Relaxed);
     }
 
     /// Reads a random name; the result must not be older than any version acknowledged or read before.

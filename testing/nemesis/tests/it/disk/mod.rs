@@ -2,7 +2,7 @@
 //!
 //! - [`posix`], [`power`]: the disk alone; [`mounted`]: a disk for one test
 //! - [`cluster`]: processes on such disks; [`load`]: what their clients do, and a record of the answers
-//! - [`outage`], [`failing`], [`slow`], [`full`], [`rot`]: the faults
+//! - [`outage`], [`failing`], [`slow`], [`full`], [`rot`]: the faults; [`parity`]: some of them with `copies K+M`
 
 mod cluster;
 mod failing;
@@ -10,6 +10,7 @@ mod full;
 mod load;
 mod mounted;
 mod outage;
+mod parity;
 mod posix;
 mod power;
 mod rot;

@@ -1,4 +1,6 @@
-//! Clusters in which not every machine stores everything: `copies N`, and two machines with an arbiter.
+//! Clusters in which not every machine stores everything: `copies N`, and two machines with an arbiter. [`parity`] has those with `copies K+M`.
+
+mod parity;
 
 use std::fs;
 use std::time::{Duration, Instant};
