@@ -14,7 +14,8 @@ use crate::parity::Piece;
 /// The checksums of pieces, as cuts of whole copies have given them.
 pub(super) type Checksums = BTreeMap<(Hash, PieceId), u64>;
 
-/// Cuts those of the chunks whose whole copies are surplus, in this order.
+/// Cuts those of the chunks whose whole copies are surplus, in this order. Ends early on a full disk: only dropping the whole copies
+/// that were cut makes room for more.
 pub(super) fn cut_all(copies: &Copies, hashes: &[Hash]) -> Result<Checksums, ChunkError> {
     let placement = copies.catalogue.placement();
     let mut checksums = Checksums::new();
@@ -26,7 +27,10 @@ pub(super) fn cut_all(copies: &Copies, hashes: &[Hash]) -> Result<Checksums, Chu
         for (node, form) in placement.forms_of(Shard::of(hash)) {
             let Form::Piece(id) = form else { continue };
             if node == copies.node && !is_back(KnownBug::DroppedBeforeOwnPiece) {
-                Pieces(&copies.chunks).cut(*hash, &chunk, id, Purpose::Replace)?;
+                match Pieces(&copies.chunks).cut(*hash, &chunk, id, Purpose::Replace) {
+                    Err(error) if error.is_lack_of_room() => return Ok(checksums),
+                    cut => cut?,
+                }
             }
             checksums.insert((*hash, id), Piece::cut(hash, &chunk, id).head().checksum);
         }
