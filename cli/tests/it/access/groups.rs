@@ -54,10 +54,13 @@ fn the_printed_commands_end_access() {
     let shown = run(&owner, "access tax/2026").ok().text();
     assert!(shown.contains("member of @family") && !shown.contains("invitation"), "{shown}");
 
-    run(&token, "group add layoffs anna").ok();
+    for line in ["group add audit anna", "key grant @audit --read tax/2026/", "group add layoffs anna"] {
+        run(&token, line).ok();
+    }
     let keys = run(&owner, "key ls").ok().text();
-    assert!(keys.contains("@family") && !keys.contains("@layoffs"), "{keys}");
+    assert!(keys.contains("@audit") && !keys.contains("@layoffs"), "{keys}");
     run(&token, "group rm layoffs").ok();
+    run(&token, "group rm audit").ok();
     run(&token, "config set topics open").ok();
     assert!(list_rows(&token, "/").iter().any(|row| row["end"] == "gossamer config set topics keys"));
     run(&token, "config set topics keys").ok();

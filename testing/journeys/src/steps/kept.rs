@@ -233,7 +233,10 @@ fn commit_on_laptop() -> Steps {
         Rc::new(OnLaptop::Sync),
         Rc::new(OnLaptop::Commit("home/code/.git/objects/pack/pack-3.pack", Content::of_size(42))),
         Rc::new(RollBack { folder: HOME, to: Label(1), course: Course::Command, way_back: Label(2) }),
-        Rc::new(OnLaptop::Sync),
+        Rc::new(OnLaptop::KeepObjects([
+            ("home/code/.git/objects/pack/pack-2.pack", Content::of_size(70_000)),
+            ("home/code/.git/objects/pack/pack-3.pack", Content::of_size(42)),
+        ])),
     ]
 }
 

@@ -26,6 +26,8 @@ pub(super) enum OnLaptop {
     SaveMoved(&'static str, &'static str, Content),
     /// A restore has lost this file, and the laptop still has it.
     GiveBack(&'static str, Content),
+    /// These objects have left the store although git has not pruned them, so the laptop stores them again.
+    KeepObjects([(&'static str, Content); 2]),
 }
 
 impl Step for OnLaptop {
@@ -45,6 +47,11 @@ impl Step for OnLaptop {
                     model.write(name, content, Author::Other);
                 }
             }
+            OnLaptop::KeepObjects(objects) => {
+                for (name, content) in objects {
+                    model.write(name, content, Author::Other);
+                }
+            }
             OnLaptop::Remove(name) => _ = model.vacate(name, Departure::Deleted, Author::Other)?,
         }
         Some(())
@@ -53,7 +60,7 @@ impl Step for OnLaptop {
     fn perform(&self, site: &mut Site, _: &Model, after: &Model) -> Result<()> {
         let laptop = &site.laptop;
         match *self {
-            OnLaptop::Sync | OnLaptop::GiveBack(..) => {}
+            OnLaptop::Sync | OnLaptop::GiveBack(..) | OnLaptop::KeepObjects(_) => {}
             OnLaptop::Save(name, content) | OnLaptop::SaveMoved(name, _, content) => {
                 fs::write(laptop.locate(name), content.to_bytes())?
             }
