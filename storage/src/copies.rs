@@ -67,7 +67,7 @@ pub enum Declined {
 
 /// The stores of one node. Cheap to clone.
 #[derive(Clone)]
-pub struct Copies {
+pub struct Stores {
     /// The node's id.
     pub node: u64,
     /// Its catalogue.
@@ -137,7 +137,7 @@ impl DropRound {
     }
 }
 
-impl Copies {
+impl Stores {
     /// Checks that this node's confirmation of bulk chunks would count. Does not block.
     pub fn agrees(&self, terms: Terms) -> Result<(), Declined> {
         let applied = self.catalogue.applied().at.map_or(0, |at| at.index);
@@ -205,7 +205,7 @@ impl Copies {
     }
 
     /// Drops those of this node's pieces that do not have the checksums of [`DropRound::checksums_for`]. It precedes
-    /// [`Copies::permit_drop`]. Blocks.
+    /// [`Stores::permit_drop`]. Blocks.
     pub fn compare_pieces(&self, terms: Terms, hashes: &[Hash], checksums: &[u64]) -> Result<(), Declined> {
         let placement = self.catalogue.placement();
         self.agrees(terms)?;

@@ -50,7 +50,7 @@ pub(crate) struct Held {
     /// Named and assigned to other nodes, or cut under a former placement. That does not prove that they have them.
     elsewhere: Vec<Hash>,
     /// Not named, but their assignees may have pieces of them from an upload.
-    scattered: Vec<Hash>,
+    striped: Vec<Hash>,
 }
 
 impl Held {
@@ -61,20 +61,16 @@ impl Held {
         may_know: impl Fn(&Hash) -> bool,
     ) -> Result<Held, ChunkError> {
         let known: Vec<Hash> = asked.iter().copied().filter(may_know).collect();
-        let mut held = Held {
-            asked,
-            here: known.iter().copied().collect(),
-            elsewhere: Vec::new(),
-            scattered: Vec::new(),
-        };
+        let mut held =
+            Held { asked, here: known.iter().copied().collect(), elsewhere: Vec::new(), striped: Vec::new() };
         for missing in chunks.pin(&known)? {
             if !held.here.remove(&missing) {
                 continue;
             }
             if chunks.index.is_elsewhere(&missing)? || Pieces(chunks).has_former_piece(&missing)? {
                 held.elsewhere.push(missing);
-            } else if Pieces(chunks).may_be_scattered(&missing)? {
-                held.scattered.push(missing);
+            } else if Pieces(chunks).may_be_striped(&missing)? {
+                held.striped.push(missing);
             }
         }
         Ok(held)
@@ -85,9 +81,9 @@ impl Held {
         if !self.elsewhere.is_empty() {
             self.here.extend(Box::pin(holders.pin(&self.elsewhere, Reach::Everybody)).await);
         }
-        self.here.extend(self.scattered.extract_if(.., |hash| holders.in_flight.contains(hash)));
-        if !self.scattered.is_empty() {
-            self.here.extend(Box::pin(holders.pin(&self.scattered, Reach::Assignees)).await);
+        self.here.extend(self.striped.extract_if(.., |hash| holders.in_flight.contains(hash)));
+        if !self.striped.is_empty() {
+            self.here.extend(Box::pin(holders.pin(&self.striped, Reach::Assignees)).await);
         }
         self.asked.iter().map(|hash| u8::from(self.here.contains(hash))).collect()
     }

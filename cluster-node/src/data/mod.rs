@@ -4,7 +4,7 @@
 //! - `server`: connections, routes; `http`: requests; `slots`: shares the connection limit among sources; `refusal`: errors as answers
 //! - `have`, `receive`, `suspect`: what each route does; `frames`: chunks in the body of an upload
 //! - `calls`: the same requests from clients in this process
-//! - `forward`: sends the chunks of an upload on to the other nodes; `scatter`: sends their pieces instead
+//! - `forward`: sends the chunks of an upload on to the other nodes; `stripe`: sends their pieces instead
 //! - `forms`: takes such pieces, and serves pieces to other nodes
 //! - `read`: sends chunks to readers, on the threads of `senders`; [`watch`]: sends changes to watchers
 //! - `proxy`: passes on chunks that only other nodes hold
@@ -35,11 +35,11 @@ mod proxy;
 mod read;
 mod receive;
 mod refusal;
-mod scatter;
 mod senders;
 mod sent_chunks;
 mod server;
 mod slots;
+mod stripe;
 mod suspect;
 pub mod ticket;
 pub mod watch;
@@ -127,7 +127,7 @@ pub async fn run(bound: Bound, config: Config, shutdown: CancellationToken) {
 struct Port {
     config: Config,
     forwards: Forwards,
-    assignees: scatter::Assignees,
+    assignees: stripe::Assignees,
     /// Permits for the bytes of chunks that are arriving or being stored.
     room: Arc<Semaphore>,
     senders: Senders,

@@ -18,9 +18,9 @@ use super::forward::{Route, SHARED_STREAM_ID};
 use super::frames::{Frames, HEADER_BYTES, Header};
 use super::http::Http;
 use super::refusal::Refusal;
-use super::scatter::Scatter;
 use super::sent_chunks::ChunkSender;
 use super::slots::Slot;
+use super::stripe::StripeWrite;
 use super::ticket::{Grant, TicketError};
 use crate::storage::extents::{Chunks, Purpose};
 
@@ -79,7 +79,8 @@ pub(super) async fn hashed(
     if placement.has_parity() {
         // A copy, because the client needs its memory for the next chunk while the pieces of this one travel.
         let copy = move || Ok(Bytes::copy_from_slice(chunk.bytes()));
-        Box::pin(Scatter { port: port.clone(), route, placement, hash, purpose, room }.begin(copy)).await?;
+        Box::pin(StripeWrite { port: port.clone(), route, placement, hash, purpose, room }.begin(copy))
+            .await?;
         note_stored(port, hash, sender);
         return Ok(());
     }
@@ -149,7 +150,7 @@ async fn take(
         }
         if of_client && placement.has_parity() {
             let room = Arc::new(room);
-            let chunk = Scatter {
+            let chunk = StripeWrite {
                 port: port.clone(),
                 route: route.clone(),
                 placement,
@@ -157,7 +158,7 @@ async fn take(
                 purpose,
                 room,
             };
-            stores.push(tokio::spawn(scatter(chunk, bytes, sender)));
+            stores.push(tokio::spawn(write_stripe(chunk, bytes, sender)));
             continue;
         }
         stores.push(tokio::spawn(store(port.clone(), route.clone(), (header, sender), bytes, purpose, room)));
@@ -211,7 +212,7 @@ async fn store(
 }
 
 /// Checks one chunk, and starts to send its pieces.
-async fn scatter(chunk: Scatter, bytes: Bytes, sender: Option<ChunkSender>) -> Result<(), Refusal> {
+async fn write_stripe(chunk: StripeWrite, bytes: Bytes, sender: Option<ChunkSender>) -> Result<(), Refusal> {
     let port = chunk.port.clone();
     let hash = chunk.hash;
     chunk

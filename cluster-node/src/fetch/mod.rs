@@ -14,7 +14,7 @@ mod loss;
 mod nodes;
 mod store;
 
-pub(crate) use forms::{ASK_FORMS_ONLY, Flight, Reach, SendError};
+pub(crate) use forms::{ASK_FORMS_ONLY, InFlightGuard, Reach, SendError};
 pub(crate) use holder::held;
 pub use holder::{FetchError, FetchOutcome, fetch};
 pub use holders::Holders;

@@ -27,7 +27,7 @@ use crate::net::peers::{Cluster, Peers};
 use crate::net::reported_queues::ReportedQueues;
 use crate::report::Reporter;
 use crate::spread::Spread;
-use crate::storage::copies::Copies;
+use crate::storage::copies::Stores;
 use crate::storage::open::{OpenError, Storage};
 use crate::storage::scrub;
 use crate::tree::{self, Tree};
@@ -77,13 +77,13 @@ impl Node {
             peers: peers.clone(),
             capacity: config.children,
         });
-        let copies = Copies {
+        let stores = Stores {
             node: member.node_id,
             catalogue: storage.catalogue.clone(),
             chunks: storage.chunks.clone(),
         };
         let spread =
-            Spread::new(copies, config.provision.clone(), config.world.blocking, raft.clone(), peers.clone());
+            Spread::new(stores, config.provision.clone(), config.world.blocking, raft.clone(), peers.clone());
         let disk = DiskMonitor::new(config.world.blocking, storage.chunks.clone(), calls);
         let succession =
             Succession::new(raft.clone(), peers.clone(), storage.catalogue.clone(), disk.clone());

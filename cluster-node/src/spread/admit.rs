@@ -52,12 +52,12 @@ impl Spread {
         if bytes == 0 {
             return Ok(());
         }
-        self.admit_in_total(bytes.saturating_add(self.copies.catalogue.mounts().sum_reserved_disk())).await
+        self.admit_in_total(bytes.saturating_add(self.stores.catalogue.mounts().sum_reserved_disk())).await
     }
 
     /// Returns the bytes that the reservations of mounts may take together. An overwrite may use the margin that uploads leave.
     pub(crate) async fn find_room(&self, question: RoomQuestion) -> Result<u64, Failure> {
-        let capacity_bytes = self.copies.catalogue.placement().capacity_bytes();
+        let capacity_bytes = self.stores.catalogue.placement().capacity_bytes();
         let subtract_used = |bytes: u64| bytes.saturating_sub(self.census().used_bytes.unwrap_or(0));
         if subtract_used(for_uploads(capacity_bytes)) < SPARE_DIVISOR * MAX_SPARE.disk_bytes {
             // A mount could fill the rest between two regular counts.
@@ -83,7 +83,7 @@ impl Spread {
         if lacking <= self.releasable(&mut demand).await {
             return Err(self.promise_room(&mut demand, upload));
         }
-        let placement = self.copies.catalogue.placement();
+        let placement = self.stores.catalogue.placement();
         let why = format!(
             "{} are needed, and {} of {} are free with {} copies; delete files or snapshots (this still works), or add a machine or a disk",
             size::bytes(bytes),
@@ -125,7 +125,7 @@ impl Spread {
 
     /// The bytes of files that have to go so that the upload fits.
     fn lacking_for(&self, upload: &Upload) -> u64 {
-        let placement = self.copies.catalogue.placement();
+        let placement = self.stores.catalogue.placement();
         if upload.bytes == 0 || !placement.is_spread() {
             return 0;
         }
@@ -148,7 +148,7 @@ impl Spread {
 
     /// Files may just have been deleted. If the census fails, the former one stays.
     async fn recount(&self, demand: &mut Demand) {
-        let applied = self.copies.catalogue.applied().at.map_or(0, |at| at.index);
+        let applied = self.stores.catalogue.applied().at.map_or(0, |at| at.index);
         let is_known =
             demand.counted.is_some_and(|(at, index)| index == applied && at.elapsed() < REFUSAL_TTL);
         if !is_known && self.take_census(Some(applied)).await.is_ok() {
@@ -157,13 +157,13 @@ impl Spread {
     }
 
     async fn releasable(&self, demand: &mut Demand) -> u64 {
-        let retained = self.copies.catalogue.retained();
+        let retained = self.stores.catalogue.retained();
         if let Some((bytes, ..)) =
             demand.releasable.filter(|(_, at, of)| *of == retained && at.elapsed() < DEMAND_MEMORY)
         {
             return bytes;
         }
-        let measured = self.stores(|copies| copies.catalogue.releasable(&copies.chunks)).await;
+        let measured = self.stores(|stores| stores.catalogue.releasable(&stores.chunks)).await;
         demand
             .releasable
             .insert((measured.map_or(0, |releasable| releasable.bytes()), Instant::now(), retained))

@@ -92,14 +92,14 @@ impl Spread {
     /// Asks all members. If `settled` names an entry, an answer counts only if the node has applied that and synced its chunks.
     pub(crate) async fn take_census(&self, settled: Option<u64>) -> Result<Arc<Census>, BackendError> {
         let (term, silent) = (self.raft.view().borrow().term, self.raft.silent(RPC));
-        let nodes = Nodes::of(&self.copies.catalogue, self.blocking).await?;
+        let nodes = Nodes::of(&self.stores.catalogue, self.blocking).await?;
         let members: BTreeSet<u64> = nodes.home.iter().map(|member| member.id).collect();
         let request = StateRequest { settled: settled.unwrap_or(0), ..StateRequest::default() };
-        let others = members.iter().filter(|node| **node != self.copies.node && !silent.contains(node));
+        let others = members.iter().filter(|node| **node != self.stores.node && !silent.contains(node));
         let mut reports = join_all(others.map(|node| self.peers.report(*node, request.clone()))).await;
         reports
             .retain(|report| report.as_ref().is_some_and(|report| report.applied_index >= request.settled));
-        if settled.is_none() || self.stores(|copies| copies.chunks.sync()).await.is_ok() {
+        if settled.is_none() || self.stores(|stores| stores.chunks.sync()).await.is_ok() {
             reports.push(self.own_report.get().map(|own| {
                 let mut report = NodeReport { share: Some(self.share()), ..own.borrow().clone() };
                 self.count_missing(&mut report);
@@ -115,7 +115,7 @@ impl Spread {
             Census { term, members, reports, used_bytes: None, names: self.census.lock().names.clone() };
         census.names.extend(census.reports.values().map(|report| (report.id, one_line(&report.host_name))));
         census.used_bytes =
-            census.estimate_use(&self.copies.catalogue.placement()).or_else(|| self.census().used_bytes);
+            census.estimate_use(&self.stores.catalogue.placement()).or_else(|| self.census().used_bytes);
         let census = Arc::new(census);
         *self.census.lock() = census.clone();
         Ok(census)
@@ -123,6 +123,6 @@ impl Spread {
 
     /// Takes a census that reflects all that this node has applied.
     pub(crate) async fn take_settled_census(&self) -> Result<Arc<Census>, BackendError> {
-        self.take_census(self.copies.catalogue.applied().at.map(|at| at.index)).await
+        self.take_census(self.stores.catalogue.applied().at.map(|at| at.index)).await
     }
 }

@@ -27,12 +27,12 @@ pub(crate) use self::admit::Upload;
 pub(crate) use self::census::Census;
 use crate::net::peers::Peers;
 use crate::raft;
-use crate::storage::copies::Copies;
+use crate::storage::copies::Stores;
 use crate::storage::extents::Provision;
 
 /// The state that these tasks, the writes and the planner share.
 pub struct Spread {
-    pub(crate) copies: Copies,
+    pub(crate) stores: Stores,
     pub(crate) provision: Provision,
     /// Wakes the planner.
     pub(crate) plan_due: Notify,
@@ -49,7 +49,7 @@ pub struct Spread {
 
 impl Spread {
     pub(crate) fn new(
-        copies: Copies,
+        stores: Stores,
         provision: Provision,
         blocking: Blocking,
         raft: raft::Handle,
@@ -57,7 +57,7 @@ impl Spread {
     ) -> Arc<Self> {
         let (plan_due, own_report, census, summary, demand, is_marked) = Default::default();
         Arc::new(Spread {
-            copies,
+            stores,
             provision,
             plan_due,
             blocking,
@@ -78,7 +78,7 @@ impl Spread {
 
     /// This node's part, for its report. Does not block.
     pub(crate) fn share(&self) -> ShareReport {
-        let Copies { node, catalogue, chunks } = &self.copies;
+        let Stores { node, catalogue, chunks } = &self.stores;
         let is_marked = self.is_marked.load(Ordering::Relaxed);
         // In this order, settled figures are those of this placement or a later one.
         let (placement, is_settled, space) =
@@ -96,7 +96,7 @@ impl Spread {
             is_settled: is_settled && (is_marked || placement.index == 0),
             is_spread: placement.is_spread(),
             duty: placement.duty_of(*node).unwrap_or_default().into(),
-            is_drained: is_marked && self.copies.is_drained(),
+            is_drained: is_marked && self.stores.is_drained(),
             missing_common: chunks.missing_common(),
             moving_chunks,
             moving_bytes,
@@ -106,8 +106,8 @@ impl Spread {
 
     /// Returns the missing chunks and bytes that are as safe as before. The pass that finds them counts as one.
     fn count_moving(&self) -> (u64, u64) {
-        let index = &self.copies.chunks.index;
-        let is_finding = index.is_reconciling() && index.is_orderly();
+        let index = &self.stores.chunks.index;
+        let is_finding = index.is_reconciling() && index.is_rebalance();
         let healing = index.health().healing();
         (healing.moving + u64::from(is_finding), healing.moving_bytes)
     }
@@ -116,8 +116,8 @@ impl Spread {
     /// fetched meanwhile, and must not seem endangered for that.
     pub(crate) fn count_missing(&self, report: &mut NodeReport) {
         let before = self.count_moving();
-        report.missing_chunks = self.copies.chunks.missing_count();
-        report.missing_bytes = self.copies.chunks.index.health().healing().missing_bytes;
+        report.missing_chunks = self.stores.chunks.missing_count();
+        report.missing_bytes = self.stores.chunks.index.health().healing().missing_bytes;
         let after = self.count_moving();
         if let Some(share) = &mut report.share {
             share.moving_chunks = before.0.max(after.0).min(report.missing_chunks);
@@ -137,7 +137,7 @@ impl Spread {
     /// Whether this node alone votes, and others cannot vote until they get chunks. If those are lost, only an upload to this node helps.
     pub(crate) fn others_wait_for_content(&self) -> bool {
         let waits = |report: &NodeReport| !is_arbiter(report) && missing_for_vote(report) > 0;
-        self.raft.view().borrow().voters == [self.copies.node] && self.census().reports.values().any(waits)
+        self.raft.view().borrow().voters == [self.stores.node] && self.census().reports.values().any(waits)
     }
 
     /// Asks another node to confirm chunks, within the time that the request names.
@@ -153,9 +153,9 @@ impl Spread {
     }
 
     /// Runs a call on the stores on a thread that may block.
-    async fn stores<T: Send + 'static>(&self, call: impl FnOnce(&Copies) -> T + Send + 'static) -> T {
-        let copies = self.copies.clone();
-        self.blocking.run(move || call(&copies)).await
+    async fn stores<T: Send + 'static>(&self, call: impl FnOnce(&Stores) -> T + Send + 'static) -> T {
+        let stores = self.stores.clone();
+        self.blocking.run(move || call(&stores)).await
     }
 }
 

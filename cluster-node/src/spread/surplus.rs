@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::Spread;
-use crate::storage::copies::{Copies, DROP_TIMEOUT, DropRound, DropSweep};
+use crate::storage::copies::{DROP_TIMEOUT, DropRound, DropSweep, Stores};
 use crate::storage::extents::ChunkError;
 use crate::witness::Witness;
 
@@ -33,8 +33,8 @@ impl Spread {
     /// Runs until shutdown.
     pub(crate) async fn run(self: Arc<Self>, witness: Option<Arc<dyn Witness>>, shutdown: CancellationToken) {
         let work = async {
-            let mut changes = self.copies.catalogue.access_changes();
-            while self.copies.catalogue.placement().index == 0 && !self.provision.is_arbiter {
+            let mut changes = self.stores.catalogue.access_changes();
+            while self.stores.catalogue.placement().index == 0 && !self.provision.is_arbiter {
                 // This cannot fail, because the catalogue has the other end.
                 let _ = changes.changed().await;
             }
@@ -55,8 +55,8 @@ impl Spread {
         }
         loop {
             let leader = self.raft.view().borrow().leader;
-            match leader.filter(|_| !self.copies.catalogue.placement().is_arbiter(self.copies.node)) {
-                Some(leader) if leader == self.copies.node => self.plan_due.notify_one(),
+            match leader.filter(|_| !self.stores.catalogue.placement().is_arbiter(self.stores.node)) {
+                Some(leader) if leader == self.stores.node => self.plan_due.notify_one(),
                 Some(leader) => {
                     self.peers
                         .report(leader, StateRequest { wants_placement: true, ..StateRequest::default() })
@@ -69,9 +69,9 @@ impl Spread {
     }
 
     async fn follow_placement(&self) {
-        let mut changes = self.copies.catalogue.access_changes();
+        let mut changes = self.stores.catalogue.access_changes();
         loop {
-            match self.stores(|copies| copies.chunks.index.lock().reconcile_some()).await {
+            match self.stores(|stores| stores.chunks.index.lock().reconcile_some()).await {
                 Ok(true) => sleep(STEP_PAUSE).await,
                 // This cannot fail, because the catalogue has the other end.
                 Ok(false) => drop(changes.changed().await),
@@ -86,9 +86,9 @@ impl Spread {
     /// Completes the references that an older program may have written.
     async fn mark_bulk(&self) {
         let mut next = Some(Bytes::new());
-        while let Some(from) = next.clone().filter(|_| self.copies.catalogue.founded_at() < level::PLACEMENT)
+        while let Some(from) = next.clone().filter(|_| self.stores.catalogue.founded_at() < level::PLACEMENT)
         {
-            match self.stores(move |copies| copies.catalogue.mark_bulk(&copies.chunks, &from)).await {
+            match self.stores(move |stores| stores.catalogue.mark_bulk(&stores.chunks, &from)).await {
                 Ok(rest) => next = rest,
                 Err(error) => {
                     tracing::warn!(%error, "the chunks of older files cannot be spread yet");
@@ -103,7 +103,7 @@ impl Spread {
     async fn drop_surplus(&self, witness: Option<Arc<dyn Witness>>) {
         loop {
             sleep(CHECK_INTERVAL).await;
-            if self.copies.chunks.index.surplus_bytes() == 0 {
+            if self.stores.chunks.index.surplus_bytes() == 0 {
                 continue;
             }
             let began = Instant::now();
@@ -123,13 +123,13 @@ impl Spread {
         let mut sweep = DropSweep::default();
         loop {
             let deadline = Instant::now() + COMPACTION_TIMEOUT;
-            while sweep.may_cut(&self.copies)
+            while sweep.may_cut(&self.stores)
                 && Instant::now() < deadline
                 && self.stores(DropSweep::waits_for_room).await?
             {
                 sleep(COMPACTION_POLL_INTERVAL).await;
             }
-            let begin = move |copies: &Copies| sweep.begin_round(copies).map(|round| (sweep, round));
+            let begin = move |stores: &Stores| sweep.begin_round(stores).map(|round| (sweep, round));
             let (mut begun, Some(mut round)) = self.stores(begin).await? else { return Ok(count) };
             let mut questions = round.questions();
             questions.retain(|node, _| !failed.contains(node));
@@ -143,8 +143,8 @@ impl Spread {
                 }
             }
             let witness = witness.cloned();
-            let finish = move |copies: &Copies| {
-                let dropped = begun.finish_round(copies, &round)?;
+            let finish = move |stores: &Stores| {
+                let dropped = begun.finish_round(stores, &round)?;
                 witness.iter().for_each(|witness| witness.dropped(&dropped, round.terms));
                 Ok::<_, ChunkError>((begun, dropped.len()))
             };
@@ -157,19 +157,19 @@ impl Spread {
     /// Returns the chunks that the node lacks, if it confirms the others.
     async fn ask_assignee(&self, node: u64, round: &DropRound, hashes: &[Hash]) -> Option<Vec<Hash>> {
         let checksums = round.checksums_for(node, hashes);
-        if node == self.copies.node {
+        if node == self.stores.node {
             let terms = round.terms;
             let hashes = hashes.to_vec();
-            let permit = move |copies: &Copies| {
-                copies.compare_pieces(terms, &hashes, &checksums)?;
-                copies.permit_drop(terms, &hashes)
+            let permit = move |stores: &Stores| {
+                stores.compare_pieces(terms, &hashes, &checksums)?;
+                stores.permit_drop(terms, &hashes)
             };
             return self.stores(permit).await.ok();
         }
         let request = SealRequest {
             checksums,
             chunks: Hash::join(hashes),
-            holder: self.copies.node,
+            holder: self.stores.node,
             time_left_ms: (DROP_TIMEOUT / 2).as_millis() as u64,
             placed_under: round.terms.placed_under,
             applied: round.terms.applied,

@@ -7,7 +7,7 @@ use gossamer_records::hash::Hash;
 use gossamer_records::placement::{Form, PieceId, Shard};
 use gossamer_world::known_bug::{KnownBug, is_back};
 
-use super::Copies;
+use super::Stores;
 use crate::extents::{ChunkError, Pieces, Purpose};
 use crate::parity::Piece;
 
@@ -16,18 +16,18 @@ pub(super) type Checksums = BTreeMap<(Hash, PieceId), u64>;
 
 /// Cuts those of the chunks whose whole copies are surplus, in this order. Ends early on a full disk: only dropping the whole copies
 /// that were cut makes room for more.
-pub(super) fn cut_all(copies: &Copies, hashes: &[Hash]) -> Result<Checksums, ChunkError> {
-    let placement = copies.catalogue.placement();
+pub(super) fn cut_all(stores: &Stores, hashes: &[Hash]) -> Result<Checksums, ChunkError> {
+    let placement = stores.catalogue.placement();
     let mut checksums = Checksums::new();
     for hash in hashes.iter().filter(|_| placement.has_parity()) {
-        if !copies.chunks.index.is_elsewhere(hash)? {
+        if !stores.chunks.index.is_elsewhere(hash)? {
             continue;
         }
-        let Some(chunk) = copies.chunks.get_if_intact(hash, Form::Whole)? else { continue };
+        let Some(chunk) = stores.chunks.get_if_intact(hash, Form::Whole)? else { continue };
         for (node, form) in placement.forms_of(Shard::of(hash)) {
             let Form::Piece(id) = form else { continue };
-            if node == copies.node && !is_back(KnownBug::DroppedBeforeOwnPiece) {
-                match Pieces(&copies.chunks).cut(*hash, &chunk, id, Purpose::Replace) {
+            if node == stores.node && !is_back(KnownBug::DroppedBeforeOwnPiece) {
+                match Pieces(&stores.chunks).cut(*hash, &chunk, id, Purpose::Replace) {
                     Err(error) if error.is_lack_of_room() => return Ok(checksums),
                     cut => cut?,
                 }

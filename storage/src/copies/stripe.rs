@@ -49,7 +49,7 @@ impl<'a> Stripe<'a> {
 
     /// Whether this is enough for a chunk that a record names already, while its other assignees do not confirm. They still have what
     /// they had, so it is as safe as before.
-    pub fn renews_named(&self) -> bool {
+    pub fn suffices_for_named(&self) -> bool {
         self.is_readable() || (!self.held.is_empty() && is_back(KnownBug::DeduplicatedAgainstTornSet))
     }
 

@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::{CHUNK_BYTES, HAVE_HASHES};
 
-use super::{Copies, DropRound};
+use super::{DropRound, Stores};
 use crate::extents::{ChunkError, surplus_in};
 
 /// Number of chunks in a round that drops, with parity. This node and each assignee may have to read all of them.
@@ -41,54 +41,54 @@ enum Stage {
 
 impl DropSweep {
     /// Begins the next round. `None` at the end, or if this node must not drop now.
-    pub fn begin_round(&mut self, copies: &Copies) -> Result<Option<DropRound>, ChunkError> {
+    pub fn begin_round(&mut self, stores: &Stores) -> Result<Option<DropRound>, ChunkError> {
         if let Stage::Beginning = self.stage {
-            let Some(round) = copies.begin_survey(None)? else { return Ok(None) };
+            let Some(round) = stores.begin_survey(None)? else { return Ok(None) };
             let is_all = round.pending.chunks.len() < HAVE_HASHES && !round.pending.placement.has_parity();
             self.stage = if is_all { Stage::Dropping } else { Stage::Surveying(round.last) };
             return Ok(Some(round));
         }
         if let Stage::Surveying(after) = self.stage
-            && let Some(round) = copies.begin_survey(Some(after))?
+            && let Some(round) = stores.begin_survey(Some(after))?
         {
             self.stage = Stage::Surveying(round.last);
             return Ok(Some(round));
         }
         self.stage = Stage::Dropping;
-        let limit = if copies.catalogue.placement().has_parity() { CUT_CHUNKS } else { HAVE_HASHES };
-        let hashes = self.list_extents(copies, limit)?;
-        copies.begin_drop_of(hashes)
+        let limit = if stores.catalogue.placement().has_parity() { CUT_CHUNKS } else { HAVE_HASHES };
+        let hashes = self.list_extents(stores, limit)?;
+        stores.begin_drop_of(hashes)
     }
 
     /// Whether the next round may cut pieces. Does not block.
-    pub fn may_cut(&self, copies: &Copies) -> bool {
-        matches!(self.stage, Stage::Dropping) && copies.chunks.index.uncut_bytes() > 0
+    pub fn may_cut(&self, stores: &Stores) -> bool {
+        matches!(self.stage, Stage::Dropping) && stores.chunks.index.uncut_bytes() > 0
     }
 
     /// Whether such a round should wait until compaction has returned what earlier ones have dropped. Its cuts would use the reserve.
-    pub fn waits_for_room(copies: &Copies) -> Result<bool, ChunkError> {
-        Ok(copies.chunks.space.waits_for_dead_space((CUT_CHUNKS * CHUNK_BYTES / 2) as u64)?)
+    pub fn waits_for_room(stores: &Stores) -> Result<bool, ChunkError> {
+        Ok(stores.chunks.space.waits_for_dead_space((CUT_CHUNKS * CHUNK_BYTES / 2) as u64)?)
     }
 
     /// Ends the round that was begun last, and returns the chunks that it has dropped.
-    pub fn finish_round(&mut self, copies: &Copies, round: &DropRound) -> Result<Vec<Hash>, ChunkError> {
-        copies.chunks.index.bulk_room().set_silent_assignee(!round.silent.is_empty());
+    pub fn finish_round(&mut self, stores: &Stores, round: &DropRound) -> Result<Vec<Hash>, ChunkError> {
+        stores.chunks.index.bulk_room().set_silent_assignee(!round.silent.is_empty());
         if let Stage::Dropping = self.stage {
             if !round.checksums.is_empty() && !round.silent.is_empty() {
                 // Further cuts would only take space.
                 self.extents.clear();
                 self.listed.clear();
             }
-            return copies.finish_drop(round);
+            return stores.finish_drop(round);
         }
         for hash in round.permitted() {
-            self.extents.extend(copies.chunks.index.surplus_extents(&hash)?);
+            self.extents.extend(stores.chunks.index.surplus_extents(&hash)?);
         }
         Ok(Vec::new())
     }
 
     /// Returns the surplus of the next extents: of as many whole ones as fit into a round.
-    fn list_extents(&mut self, copies: &Copies, limit: usize) -> Result<Vec<Hash>, ChunkError> {
+    fn list_extents(&mut self, stores: &Stores, limit: usize) -> Result<Vec<Hash>, ChunkError> {
         let mut hashes = Vec::new();
         loop {
             if hashes.len() + self.listed.len() > limit {
@@ -99,7 +99,7 @@ impl DropSweep {
             }
             hashes.append(&mut self.listed);
             let Some(extent) = self.extents.pop_first() else { return Ok(hashes) };
-            self.listed = surplus_in(&copies.chunks, extent)?;
+            self.listed = surplus_in(&stores.chunks, extent)?;
         }
     }
 }

@@ -8,7 +8,7 @@ use gossamer_records::hash::Hash;
 use gossamer_records::limits::INLINE_BYTES;
 use gossamer_records::placement::{Form, Forms};
 
-use super::append::{Lane, NewRecord};
+use super::append::{Lifetime, NewRecord};
 use super::bundle::{is_unverified, verify_extent};
 use super::disk::is_damage;
 use super::index::{Loss, PendingDrops};
@@ -31,8 +31,8 @@ impl Chunks {
     /// `Purpose::Upload` and `Purpose::Repair` respect the reserve; the other purposes may use it.
     pub fn put(&self, hash: Hash, data: &Bytes, purpose: Purpose) -> Result<(), ChunkError> {
         let is_upload = matches!(purpose, Purpose::Upload | Purpose::Reserved);
-        let lane = if is_upload && self.index.has_parity() { Lane::Passing } else { Lane::Lasting };
-        self.put_record(hash, NewRecord::new(Form::Whole, data, lane), purpose)
+        let lifetime = if is_upload && self.index.has_parity() { Lifetime::Short } else { Lifetime::Long };
+        self.put_record(hash, NewRecord::new(Form::Whole, data, lifetime), purpose)
     }
 
     pub(super) fn put_record(

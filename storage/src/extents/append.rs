@@ -1,6 +1,6 @@
 //! Writes records. A range is reserved under a lock, and its bytes are written outside the lock, concurrently with others.
 //!
-//! Each [`Lane`] appends to an extent of its own, so that surplus leaves no holes among the pieces that stay.
+//! Each [`Lifetime`] appends to an extent of its own, so that surplus leaves no holes among the pieces that stay.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,12 +23,12 @@ use crate::parity::{HEAD_BYTES, Piece, PieceHead};
 /// An extent is closed once so many later ones were begun. While it is open, a start has to examine all of those.
 const MAX_EXTENTS_BEHIND: u64 = 8;
 
-/// Which records share extents.
+/// How long a record is expected to stay. Records of one lifetime share extents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Lane {
-    Lasting,
+pub(super) enum Lifetime {
+    Long,
     /// Whole copies that only stand in for pieces. Their extents die whole.
-    Passing,
+    Short,
 }
 
 /// A payload that is to be written.
@@ -38,17 +38,22 @@ pub(super) struct NewRecord<'a> {
     /// That of a piece, unless `bytes` begins with it.
     head: Option<PieceHead>,
     bytes: &'a [u8],
-    lane: Lane,
+    lifetime: Lifetime,
 }
 
 impl<'a> NewRecord<'a> {
-    pub(super) fn new(form: Form, payload: &'a [u8], lane: Lane) -> Self {
-        NewRecord { form, head: None, bytes: payload, lane }
+    pub(super) fn new(form: Form, payload: &'a [u8], lifetime: Lifetime) -> Self {
+        NewRecord { form, head: None, bytes: payload, lifetime }
     }
 
     pub(super) fn of_piece(piece: &'a Piece) -> Self {
         let head = piece.head();
-        NewRecord { form: Form::Piece(head.id), head: Some(head), bytes: piece.body(), lane: Lane::Lasting }
+        NewRecord {
+            form: Form::Piece(head.id),
+            head: Some(head),
+            bytes: piece.body(),
+            lifetime: Lifetime::Long,
+        }
     }
 
     pub(super) fn length(&self) -> usize {
@@ -59,7 +64,7 @@ impl<'a> NewRecord<'a> {
 /// The extents of one disk. Has its own lock, which is taken after the index lock and never before it.
 pub(super) struct Layout {
     pub(super) extents: ExtentTable,
-    /// One for each lane.
+    /// One for each lifetime.
     active: [Option<ActiveExtent>; 2],
     /// That of new extents. It rises with the first piece since the disk was opened.
     format: u32,
@@ -186,19 +191,19 @@ impl Layout {
         self.active.iter().flatten().map(|active| active.number)
     }
 
-    /// Whether the open extent of a lane takes a record of this form and size.
-    fn has_room(&self, lane: Lane, form: Form, span: u64, extent_bytes: u64) -> bool {
-        self.active[lane as usize].as_ref().is_some_and(|active| {
+    /// Whether the open extent of a lifetime takes a record of this form and size.
+    fn has_room(&self, lifetime: Lifetime, form: Form, span: u64, extent_bytes: u64) -> bool {
+        self.active[lifetime as usize].as_ref().is_some_and(|active| {
             self.extents[&active.number].end + span <= extent_bytes
                 && (form == Form::Whole || active.format == record::FORMAT)
         })
     }
 
-    /// Lets the next record begin a new extent, in each lane whose extent meets the condition. That is given the extent up to the first
+    /// Lets the next record begin a new extent, for each lifetime whose extent meets the condition. That is given the extent up to the first
     /// record that is not in the index yet.
     pub(super) fn close_active_if(&mut self, is_due: impl Fn(&Extent) -> bool) {
-        for lane in &mut self.active {
-            lane.take_if(|active| {
+        for open in &mut self.active {
+            open.take_if(|active| {
                 let Some(extent) = self.extents.get(&active.number) else { return false };
                 let pending = self.pending.range((active.number, 0)..=(active.number, u64::MAX)).next();
                 is_due(&Extent { end: pending.map_or(extent.end, |(_, offset)| *offset), ..*extent })
@@ -216,7 +221,7 @@ impl Layout {
 impl Disk {
     /// Writes a record whose space was claimed, and whose hash the caller has checked. It is pending until [`Disk::indexed`].
     pub(super) fn append(&self, hash: &Hash, new: NewRecord<'_>) -> Result<AppendedRecord, ChunkError> {
-        let reservation = self.reserve(new.form, new.length(), new.lane)?;
+        let reservation = self.reserve(new.form, new.length(), new.lifetime)?;
         let at = reservation.location;
         let checksum = if new.form == Form::Whole { Checksum::of(hash, new.bytes) } else { Checksum::ABSENT };
         // The header is written last, so that after a kill of the process every existing header has its payload.
@@ -249,7 +254,7 @@ impl Disk {
         &self,
         form: Form,
         length: usize,
-        lane: Lane,
+        lifetime: Lifetime,
     ) -> Result<ReservedRecord, ChunkError> {
         let span = Location::span_of(length);
         let _alone = self.reserving.lock();
@@ -257,12 +262,12 @@ impl Disk {
         if form != Form::Whole {
             layout.format = record::FORMAT;
         }
-        if !layout.has_room(lane, form, span, self.extent_bytes) {
-            layout = self.begin_extent(layout, lane)?;
+        if !layout.has_room(lifetime, form, span, self.extent_bytes) {
+            layout = self.begin_extent(layout, lifetime)?;
         }
         layout.appends += 1;
         let Layout { extents, active, pending, .. } = &mut *layout;
-        let Some(active) = &mut active[lane as usize] else {
+        let Some(active) = &mut active[lifetime as usize] else {
             return Err(ChunkError::Failed("no active extent".to_owned()));
         };
         let offset = extents[&active.number].end;
@@ -284,13 +289,13 @@ impl Disk {
     fn begin_extent<'a>(
         &'a self,
         mut layout: MutexGuard<'a, Layout>,
-        lane: Lane,
+        lifetime: Lifetime,
     ) -> Result<MutexGuard<'a, Layout>, ChunkError> {
         let number = layout.next;
         let format = layout.format;
-        let other_lane = &mut layout.active[1 - lane as usize];
-        other_lane.take_if(|other| other.number + MAX_EXTENTS_BEHIND <= number);
-        let still_open = other_lane.as_ref().map_or(number, |other| other.number);
+        let other_extent = &mut layout.active[1 - lifetime as usize];
+        other_extent.take_if(|other| other.number + MAX_EXTENTS_BEHIND <= number);
+        let still_open = other_extent.as_ref().map_or(number, |other| other.number);
         let unwritten = layout.pending.first().map_or(still_open, |(extent, _)| still_open.min(*extent));
         let durable_below = self.syncing.first_unsynced().map_or(unwritten, |first| first.min(unwritten));
         drop(layout);
@@ -314,7 +319,7 @@ impl Disk {
         let mut layout = self.layout.lock();
         layout.next += 1;
         layout.extents.insert(number, Extent::new(EXTENT_HEADER_BYTES));
-        layout.active[lane as usize] = Some(ActiveExtent {
+        layout.active[lifetime as usize] = Some(ActiveExtent {
             number,
             format,
             nonce: header.nonce,

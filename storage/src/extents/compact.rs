@@ -13,7 +13,7 @@ use gossamer_records::placement::Form;
 use gossamer_world::File;
 use gossamer_world::files::Mode;
 
-use super::append::{AppendedRecord, Lane, Layout, NewRecord};
+use super::append::{AppendedRecord, Layout, Lifetime, NewRecord};
 use super::bundle::mark_changed;
 use super::disk::Disk;
 use super::disk_set::Pool;
@@ -192,9 +192,10 @@ fn copy(
             // The record is damaged, and its chunk has been dropped or freed.
             continue;
         };
-        let is_passing =
+        let is_stand_in =
             from.form == Form::Whole && chunks.index.has_parity() && chunks.index.is_surplus(&hash)?;
-        let new = NewRecord::new(from.form, &data, if is_passing { Lane::Passing } else { Lane::Lasting });
+        let new =
+            NewRecord::new(from.form, &data, if is_stand_in { Lifetime::Short } else { Lifetime::Long });
         let (disk, AppendedRecord(to)) = match to {
             Destination::Same(disk) => {
                 // Only counts the bytes, because this purpose is never refused.

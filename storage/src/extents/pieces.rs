@@ -81,7 +81,7 @@ impl Pieces<'_> {
     }
 
     /// Returns whether this node may have sent the pieces of a chunk to their assignees. If it is one of them, it has kept its own.
-    pub fn may_be_scattered(self, hash: &Hash) -> Result<bool, ChunkError> {
+    pub fn may_be_striped(self, hash: &Hash) -> Result<bool, ChunkError> {
         let index = &self.0.index;
         Ok(index.has_parity() && (!index.is_assigned(hash) || !self.forms(hash)?.is_empty()))
     }

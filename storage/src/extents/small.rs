@@ -7,7 +7,7 @@ use gossamer_records::hash::Hash;
 use gossamer_records::placement::Form;
 
 use super::ChunkError;
-use super::append::{AppendedRecord, Lane, ReservedRecord};
+use super::append::{AppendedRecord, Lifetime, ReservedRecord};
 use super::disk::Disk;
 use super::record::{self, Checksum, Location, RECORD_HEADER_BYTES};
 
@@ -95,7 +95,7 @@ impl Disk {
         let mut run =
             Run { reservations: Vec::with_capacity(chunks.len()), records: Vec::with_capacity(chunks.len()) };
         for (hash, data) in chunks {
-            let reservation = self.reserve(Form::Whole, data.len(), Lane::Lasting)?;
+            let reservation = self.reserve(Form::Whole, data.len(), Lifetime::Long)?;
             let at = reservation.location;
             appended.push(AppendedRecord(at));
             // The records are not adjacent: a new extent was begun, or a large chunk, which is reserved without the index lock, lies

@@ -9,7 +9,7 @@ use gossamer_records::hash::Hash;
 use gossamer_records::placement::{SHARDS, is_bulk};
 use gossamer_records::v1::{self, command::Kind};
 use gossamer_storage::catalogue::{Applied, Catalogue, Entry, Payload};
-use gossamer_storage::copies::Copies;
+use gossamer_storage::copies::Stores;
 use gossamer_storage::extents::{Chunks, Config, Provision, Purpose};
 use gossamer_storage::kv::memory::Memory as Rows;
 use gossamer_storage::position::Position;
@@ -21,12 +21,12 @@ use rand::{RngExt, SeedableRng};
 
 const NODE: u64 = 0;
 
-fn open(world: &World, rows: &Arc<Rows>) -> Copies {
+fn open(world: &World, rows: &Arc<Rows>) -> Stores {
     let chunks = Chunks::open(world, Path::new("/extents"), rows.clone(), Config::new(0, false)).unwrap();
     let catalogue = Arc::new(Catalogue::open(rows.clone(), chunks.clone()).unwrap());
     chunks.index.lock().assume(NODE, Provision::default()).unwrap();
     chunks.index.lock().replayed();
-    Copies { node: NODE, catalogue, chunks }
+    Stores { node: NODE, catalogue, chunks }
 }
 
 fn apply(catalogue: &Catalogue, kind: Kind) {
@@ -108,7 +108,7 @@ fn install_snapshot(world: &World, catalogue: &Catalogue) {
     snapshots.restore(catalogue, true).unwrap();
 }
 
-fn check_and_drop(node: &Copies, files: &BTreeMap<String, (Hash, u64)>, seed: u64) {
+fn check_and_drop(node: &Stores, files: &BTreeMap<String, (Hash, u64)>, seed: u64) {
     let (chunks, placement) = (&node.chunks, node.catalogue.placement());
     while chunks.index.lock().reconcile_some().unwrap() {}
     let shards = placement.shards_of(NODE);

@@ -36,7 +36,7 @@ pub enum Unit {
     /// Itself.
     Count,
     /// A value of [`Copies`](crate::placement::Copies).
-    CountOrAll,
+    Copies,
     /// Bytes per second.
     Rate,
     /// Bytes per second, but 0 is written `off`.

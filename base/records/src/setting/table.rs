@@ -108,7 +108,7 @@ declare_settings! {
         Copies {
             key: "copies", group: MACHINES, level: 3,
             help: "on how many machines large files are stored: all, 2 to 7, or K+M with parity",
-            unit: Unit::CountOrAll, default: 0, allowed: OneOf(&[0, 2, 3, 4, 5, 6, 7]),
+            unit: Unit::Copies, default: 0, allowed: OneOf(&[0, 2, 3, 4, 5, 6, 7]),
             refusal: "copies is all, a number from 2 to 7, or K+M such as 2+1, with K from 2 to 6 and M of 1 or 2",
         }
         RebuildAfter {

@@ -30,7 +30,7 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
 pub(super) use self::copy::copy_pieces;
-pub(crate) use self::in_flight::{Flight, InFlight};
+pub(crate) use self::in_flight::{InFlight, InFlightGuard};
 pub(crate) use self::pin::Reach;
 pub(super) use self::pin::pin_readable;
 pub(crate) use self::ports::{ASK_FORMS_ONLY, Ports, SendError};

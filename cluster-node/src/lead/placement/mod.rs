@@ -150,8 +150,8 @@ async fn place(lead: &Lead, Basis { census, present, nodes }: &Basis, term: u64)
     let planned = lead.node.world.blocking.run(move || plan(&former, copies, nodes)).await;
     // What a node needs in order to vote must not change while the voters do.
     let _open = lead.node.proposer.unpaused().await;
-    let is_orderly = planned.may_have_pieces && is_intact(census, present);
-    propose(lead, Placement { is_gathering, is_orderly, ..planned }, term).await
+    let is_rebalance = planned.may_have_pieces && is_intact(census, present);
+    propose(lead, Placement { is_gathering, is_rebalance, ..planned }, term).await
 }
 
 fn read_setting(lead: &Lead) -> Copies {
@@ -168,7 +168,7 @@ fn is_intact(census: &Census, present: &Placement) -> bool {
                 !census.members.contains(&node) && present.duty_of(node) == Some(Duty::Draining);
             return is_removed_empty || matches!(present.duty_of(node), None | Some(Duty::Absent));
         };
-        let has_counted = present.is_orderly || census.settled_share(node, present).is_some();
+        let has_counted = present.is_rebalance || census.settled_share(node, present).is_some();
         has_counted && report.endangered_bytes() <= UNDER_WAY_BYTES
     })
 }
@@ -204,7 +204,7 @@ async fn end_gathering(
                 nodes,
                 table: Vec::new(),
                 is_gathering: false,
-                is_orderly: false,
+                is_rebalance: false,
                 ..Placement::clone(present)
             };
             return propose(lead, gathered, term).await.map(drop);

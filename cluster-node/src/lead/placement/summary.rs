@@ -138,7 +138,7 @@ fn capacities_without(placement: &Placement) -> Vec<(u64, u64)> {
 /// their former forms are known to survive only one loss.
 fn spare_copies(placement: &Placement, quorum: &Quorum<'_>, census: &Census) -> usize {
     let is_safe = |node: &u64| {
-        let has_counted = placement.is_orderly || census.settled_share(*node, placement).is_some();
+        let has_counted = placement.is_rebalance || census.settled_share(*node, placement).is_some();
         has_counted && census.reports.get(node).is_some_and(|report| report.endangered_chunks() == 0)
     };
     let copies = |shard| quorum.assignees(shard).into_iter().filter(is_safe).count();

@@ -9,7 +9,7 @@ use gossamer_proto::v1::{Code, Failure, Placement, SealAnswer, SealRequest};
 use tokio::time::timeout;
 
 use super::content::Content;
-use crate::storage::copies::{Copies, Declined, Terms};
+use crate::storage::copies::{Declined, Stores, Terms};
 use crate::storage::extents::{BulkRefusal, ChunkError, Purpose};
 use crate::write::WriteContext;
 use crate::write::answer::{FREEING_RETRY_MS, chunks_failed};
@@ -22,21 +22,21 @@ pub(in crate::write) async fn confirm(
     hashes: Vec<Hash>,
 ) -> Result<SealAnswer, Failure> {
     let terms = Terms { placed_under: request.placed_under, applied: request.applied };
-    let copies = context.node.spread.copies.clone();
+    let stores = context.node.spread.stores.clone();
     let declined = |why: Declined| Failure::new(Code::Unavailable, why.to_string());
     // A node that is still behind after this declines.
     let _ = timeout(RPC / 2, context.node.raft.applied(terms.applied)).await;
     if request.is_for_drop {
         let checksums = request.checksums.clone();
         let permit = move || {
-            copies.compare_pieces(terms, &hashes, &checksums)?;
-            copies.permit_drop(terms, &hashes)
+            stores.compare_pieces(terms, &hashes, &checksums)?;
+            stores.permit_drop(terms, &hashes)
         };
         let missing = context.blocking(permit).await.map_err(declined)?;
         return Ok(SealAnswer { sealed: true, missing: Hash::join(&missing), ..SealAnswer::default() });
     }
-    copies.agrees(terms).map_err(declined)?;
-    let placement = copies.catalogue.placement();
+    stores.agrees(terms).map_err(declined)?;
+    let placement = stores.catalogue.placement();
     if request.wants_pieces && placement.index != terms.placed_under {
         return Err(declined(Declined::OtherPlacement));
     }
@@ -101,9 +101,9 @@ async fn gather_pieces(
 ) -> Result<SealAnswer, Failure> {
     let failed = |error: ChunkError| chunks_failed(&error);
     loop {
-        let copies = context.node.spread.copies.clone();
+        let stores = context.node.spread.stores.clone();
         let asked = (placement.clone(), hashes.to_vec());
-        let secured = context.blocking(move || secure_pieces(&copies, &asked.0, &asked.1)).await;
+        let secured = context.blocking(move || secure_pieces(&stores, &asked.0, &asked.1)).await;
         let (collect_number, mut missing) = secured.map_err(failed)?;
         // One of them may be the short end of the file.
         let Some(full) = missing.len().checked_sub(1) else {
@@ -123,19 +123,19 @@ async fn gather_pieces(
 
 /// Protects this node's pieces, and syncs them if none is missing. Returns the Collect number before that, and the missing ones.
 fn secure_pieces(
-    copies: &Copies,
+    stores: &Stores,
     placement: &Placement,
     hashes: &[Hash],
 ) -> Result<(u64, Vec<Hash>), ChunkError> {
-    let collect_number = copies.catalogue.collect_number();
-    let disks = copies.chunks.disks.disk_mark();
+    let collect_number = stores.catalogue.collect_number();
+    let disks = stores.chunks.disks.disk_mark();
     let mut missing = Vec::new();
     // The index is locked for one step at a time.
     for step in hashes.chunks(HAVE_HASHES) {
-        missing.extend(copies.pin_assigned(placement, step)?);
+        missing.extend(stores.pin_assigned(placement, step)?);
     }
     if missing.is_empty() {
-        copies.chunks.disks.sync_since(disks)?;
+        stores.chunks.disks.sync_since(disks)?;
     }
     Ok((collect_number, missing))
 }

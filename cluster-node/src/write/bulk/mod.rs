@@ -158,11 +158,11 @@ impl BulkSeal<'_> {
         let held = stock.counts.keys().filter(|shard| !incomplete.contains(shard));
         let (own, others): (Vec<Shard>, Vec<Shard>) =
             held.partition(|shard| self.quorum.assignees(**shard).contains(&leader));
-        let passing = others.iter().map(|shard| stock.counts[shard] * CHUNK_BYTES as u64).sum::<u64>()
+        let leaving = others.iter().map(|shard| stock.counts[shard] * CHUNK_BYTES as u64).sum::<u64>()
             + chunks.index.surplus_bytes();
-        for (shards, passing) in [(own, passing), (others, 0)] {
+        for (shards, leaving) in [(own, leaving), (others, 0)] {
             if !stock.unnamed.is_empty() && self.seal.purpose != Purpose::Reserved {
-                chunks.index.bulk_room().takes_bulk(0, passing).map_err(confirm::no_room)?;
+                chunks.index.bulk_room().takes_bulk(0, leaving).map_err(confirm::no_room)?;
             }
             tally.confirm(leader, &shards);
         }
@@ -180,7 +180,7 @@ impl BulkSeal<'_> {
         let Seal { context, view, .. } = self.seal;
         let excluded = own_refusal.is_some().then_some(view.id);
         let mut failures: BTreeMap<u64, Failure> = excluded.zip(own_refusal).into_iter().collect();
-        let (mut asks, mut hopeful_at) = (FuturesUnordered::new(), Instant::now());
+        let (mut asks, mut feasible_at) = (FuturesUnordered::new(), Instant::now());
         while !tally.is_complete() {
             context.leads(view.term)?;
             if context.node.catalogue.placement().index != self.placement.index {
@@ -190,8 +190,8 @@ impl BulkSeal<'_> {
             let step = tally.next(&doubtful, excluded);
             let are_all_full = doubtful.iter().all(|node| failures.get(node).is_some_and(is_lack_of_room));
             if !step.is_stuck {
-                hopeful_at = Instant::now();
-            } else if are_all_full || hopeful_at.elapsed() > STUCK_TIMEOUT {
+                feasible_at = Instant::now();
+            } else if are_all_full || feasible_at.elapsed() > STUCK_TIMEOUT {
                 let promise = Box::pin(self.make_room(stock, &doubtful, &failures)).await;
                 return Err(promise.map_or_else(|| self.refusal(&doubtful, &failures), answer::failed));
             }

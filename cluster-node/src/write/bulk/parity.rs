@@ -73,7 +73,7 @@ impl<'a> ParitySeal<'a> {
         let mut unanswered: BTreeSet<u64> = new_asks.keys().map(|(node, _)| *node).collect();
         let patience = SUBSTITUTE_AFTER + Duration::from_secs(size / SYNCED_BYTES_PER_SECOND);
         let mut first_answer_at: Option<Instant> = None;
-        let mut hopeful_at = Instant::now();
+        let mut feasible_at = Instant::now();
         let mut failures = BTreeMap::<u64, Failure>::new();
         let mut asks = FuturesUnordered::new();
         loop {
@@ -93,8 +93,8 @@ impl<'a> ParitySeal<'a> {
             if tally.add_substitutes(&slow_or_doubtful, &mut new_asks)
                 || tally.add_substitutes(&doubtful, &mut new_asks)
             {
-                hopeful_at = Instant::now();
-            } else if hopeful_at.elapsed() > STUCK_TIMEOUT
+                feasible_at = Instant::now();
+            } else if feasible_at.elapsed() > STUCK_TIMEOUT
                 || doubtful.iter().all(|node| failures.get(node).is_some_and(is_lack_of_room))
             {
                 let promise = Box::pin(self.bulk.make_room(&self.stock, &doubtful, &failures)).await;

@@ -78,10 +78,10 @@ impl<'a> StripeTally<'a> {
         self.open.retain(|group, OpenGroup { confirmed, .. }| {
             let has_answered =
                 |(node, form): (u64, Form)| confirmed.has(node, form) || doubtful.contains(&node);
-            let is_renewed = group.is_named
-                && confirmed.renews_named()
+            let is_deduplicated = group.is_named
+                && confirmed.suffices_for_named()
                 && self.placement.forms_of(group.shard).all(has_answered);
-            !(is_renewed || confirmed.survives_loss())
+            !(is_deduplicated || confirmed.survives_loss())
         });
         self.open.is_empty()
     }
@@ -89,16 +89,16 @@ impl<'a> StripeTally<'a> {
     /// Adds to `asks` the substitutes that are needed without the `doubtful` nodes. Returns whether they are enough for all groups.
     pub(super) fn add_substitutes(&mut self, doubtful: &BTreeSet<u64>, asks: &mut Asks) -> bool {
         let mut are_enough = true;
-        for (group, open) in self.open.iter_mut().filter(|(_, open)| !open.is_hopeful(doubtful)) {
-            let hopeful = open.list_hopeful(doubtful);
-            if group.is_named && hopeful.renews_named() {
+        for (group, open) in self.open.iter_mut().filter(|(_, open)| !open.expects_safety(doubtful)) {
+            let expected = open.list_expected(doubtful);
+            if group.is_named && expected.suffices_for_named() {
                 continue;
             }
             let mut candidates = list_substitutes(self.placement, self.leader, group.shard);
             candidates.retain(|node| !doubtful.contains(node));
-            let chosen = hopeful.choose_substitutes(&candidates);
+            let chosen = expected.choose_substitutes(&candidates);
             are_enough &= chosen.is_some();
-            for node in chosen.into_iter().flatten().filter(|node| !hopeful.has(*node, Form::Whole)) {
+            for node in chosen.into_iter().flatten().filter(|node| !expected.has(*node, Form::Whole)) {
                 open.asked.push((node, Form::Whole));
                 asks.entry((node, Role::Substitute)).or_default().insert(*group);
             }
@@ -109,17 +109,17 @@ impl<'a> StripeTally<'a> {
 
 impl<'a> OpenGroup<'a> {
     /// What is confirmed, and what may still be.
-    fn list_hopeful(&self, doubtful: &BTreeSet<u64>) -> Stripe<'a> {
-        let mut hopeful = self.confirmed.clone();
+    fn list_expected(&self, doubtful: &BTreeSet<u64>) -> Stripe<'a> {
+        let mut expected = self.confirmed.clone();
         self.asked
             .iter()
             .filter(|(node, _)| !doubtful.contains(node))
-            .for_each(|(node, form)| hopeful.add(*node, *form));
-        hopeful
+            .for_each(|(node, form)| expected.add(*node, *form));
+        expected
     }
 
-    fn is_hopeful(&self, doubtful: &BTreeSet<u64>) -> bool {
-        self.list_hopeful(doubtful).survives_loss()
+    fn expects_safety(&self, doubtful: &BTreeSet<u64>) -> bool {
+        self.list_expected(doubtful).survives_loss()
     }
 }
 

@@ -78,13 +78,13 @@ impl<'a> Tally<'a> {
             let mut assignees = self.quorum.assignees(*shard);
             assignees.retain(|node| !open.asked.contains(node) && Some(*node) != excluded);
             open.asked.extend(assignees);
-            let mut hopeful = open.asked.clone();
-            hopeful.retain(|node| open.confirmed.contains(node) || !doubtful.contains(node));
-            while let lacking @ 1.. = self.quorum.lacking(&hopeful) {
+            let mut expected = open.asked.clone();
+            expected.retain(|node| open.confirmed.contains(node) || !doubtful.contains(node));
+            while let lacking @ 1.. = self.quorum.lacking(&expected) {
                 let helps = |node: u64| {
                     !open.asked.contains(&node)
                         && !doubtful.contains(&node)
-                        && self.quorum.lacking(&[&hopeful[..], &[node]].concat()) < lacking
+                        && self.quorum.lacking(&[&expected[..], &[node]].concat()) < lacking
                 };
                 let best = self
                     .substitutes
@@ -96,7 +96,7 @@ impl<'a> Tally<'a> {
                     break;
                 };
                 fitness.room_bytes = fitness.room_bytes.saturating_sub(open.bytes);
-                hopeful.push(*node);
+                expected.push(*node);
                 open.asked.push(*node);
             }
             open.asked[before..].iter().for_each(|node| step.asks.entry(*node).or_default().push(*shard));

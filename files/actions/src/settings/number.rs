@@ -25,7 +25,7 @@ fn parsed(setting: Setting, value: &str) -> Result<u64, String> {
             Allowed::OneOf(choices) => format!("not a number; write {}", join_choices(choices)),
             Allowed::AtLeast(_) | Allowed::AtMost(_) => "not a whole number".to_owned(),
         }),
-        Unit::CountOrAll => plain.parse().map(Copies::to_setting).map_err(|error| error.to_string()),
+        Unit::Copies => plain.parse().map(Copies::to_setting).map_err(|error| error.to_string()),
         Unit::RateOrOff if plain == OFF => Ok(0),
         Unit::Rate | Unit::RateOrOff => number::size(typed::bare(value).trim_end_matches("/s")),
         Unit::Retention => number::retention_ms(value),
@@ -38,8 +38,8 @@ fn parsed(setting: Setting, value: &str) -> Result<u64, String> {
 /// A value with its unit, as `config set` takes it.
 pub fn shown(setting: Setting, value: u64) -> String {
     match setting.entry().value.unit {
-        Unit::CountOrAll if let Some(copies) = Copies::from_setting(value) => copies.to_string(),
-        Unit::Count | Unit::CountOrAll => value.to_string(),
+        Unit::Copies if let Some(copies) = Copies::from_setting(value) => copies.to_string(),
+        Unit::Count | Unit::Copies => value.to_string(),
         Unit::RateOrOff if value == 0 => OFF.to_owned(),
         // Without a space, so that it can be typed as it is shown.
         Unit::Rate | Unit::RateOrOff => size::typed(value),

@@ -36,7 +36,7 @@ pub struct Health {
 pub struct Healing {
     /// Upper bound for the bytes of chunks that records name and this node lacks. The length of some is unknown.
     pub missing_bytes: u64,
-    /// Number of missing chunks that an orderly placement moves or converts. They are as safe as before.
+    /// Number of missing chunks that a rebalance moves or converts. They are as safe as before.
     pub moving: u64,
     /// Their part of `missing_bytes`.
     pub moving_bytes: u64,

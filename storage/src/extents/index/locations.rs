@@ -243,7 +243,7 @@ impl IndexGuard<'_> {
         let row = rows::of(b'M', hash);
         if self.backend.get(&row)?.is_none() {
             let cause = if self.is_reconciling() { Cause::Placement } else { Cause::Other };
-            let is_moving = cause == Cause::Placement && self.is_orderly();
+            let is_moving = cause == Cause::Placement && self.is_rebalance();
             let lost =
                 need.describe(Missing { bad: cause == Cause::Other, is_moving, ..Missing::new(CHUNK_BYTES) });
             self.backend.write(vec![(row, Some(rows::missing(lost)))])?;

@@ -211,7 +211,7 @@ impl Index {
         row.map(|value| Ok(rows::read_missing(&value)?.length as usize)).transpose()
     }
 
-    /// Returns whether a chunk is missing only because an orderly placement moves or converts it.
+    /// Returns whether a chunk is missing only because a rebalance moves or converts it.
     pub(crate) fn is_moving(&self, hash: &Hash) -> Result<bool, BackendError> {
         let row = self.backend.get(&rows::key(b'M', hash))?;
         row.map_or(Ok(false), |value| Ok(rows::read_missing(&value)?.is_moving))

@@ -9,7 +9,7 @@ use rand::{RngExt, SeedableRng};
 use super::*;
 use crate::catalogue::tests::random::at;
 use crate::catalogue::{Catalogue, Entry, Payload};
-use crate::copies::{Copies, DROP_CHECKS, Terms};
+use crate::copies::{DROP_CHECKS, Stores, Terms};
 use crate::extents::compact::{Vacated, compact_one, cut};
 use crate::extents::free::{free_some, unlink_some};
 use crate::extents::{ExtentCheck, take_inventory, write_bundle};
@@ -216,7 +216,7 @@ fn a_drop_is_confirmed_in_parts_while_extents_have_to_be_opened() {
     let chunks = node.start(false);
     chunks.index.lock().replayed();
     let catalogue = Arc::new(Catalogue::open(node.fixture.backend.clone(), chunks.clone()).unwrap());
-    let assignee = Copies { node: 1, catalogue, chunks };
+    let assignee = Stores { node: 1, catalogue, chunks };
     let asked = &hashes[..3 * 4 * DROP_CHECKS];
     for parts_left in [2, 1, 0] {
         node.meter.take();

@@ -7,7 +7,7 @@ use rand::{RngExt, SeedableRng};
 
 use gossamer_records::placement::Form;
 
-use super::super::append::{Lane, NewRecord};
+use super::super::append::{Lifetime, NewRecord};
 use super::*;
 
 /// The expected state: which records name which chunks, what was put, and until which Collect an unreferenced chunk is protected.
@@ -199,7 +199,7 @@ fn small_ones_between_large_ones() {
                     chunks
                         .disks
                         .folder()
-                        .append(&hash, NewRecord::new(Form::Whole, &data, Lane::Lasting))
+                        .append(&hash, NewRecord::new(Form::Whole, &data, Lifetime::Long))
                         .unwrap()
                         .0,
                 )

@@ -12,7 +12,7 @@ use super::super::record::{EXTENT_HEADER_BYTES, Location};
 use super::super::{Provision, expand, take_inventory};
 use super::*;
 use crate::catalogue::{Applied, Entry, Payload};
-use crate::copies::{Copies, DropSweep};
+use crate::copies::{DropSweep, Stores};
 use crate::position::Position;
 
 /// As many as a real extent has of a large file.
@@ -22,7 +22,7 @@ pub(super) const LARGE_BYTES: usize = INLINE_BYTES + 8;
 /// A node whose files have shorter chunks than their records say.
 pub(super) struct Node {
     pub(super) fixture: Fixture,
-    pub(super) stores: Copies,
+    pub(super) stores: Stores,
     chunk_bytes: usize,
     /// The content of the other nodes.
     pub(super) contents: BTreeMap<Hash, Bytes>,
@@ -125,14 +125,14 @@ impl Node {
     }
 }
 
-fn open(fixture: &Fixture, chunk_bytes: usize) -> Copies {
+fn open(fixture: &Fixture, chunk_bytes: usize) -> Stores {
     let extent_bytes = EXTENT_HEADER_BYTES + CHUNKS_PER_EXTENT * Location::span_of(chunk_bytes);
     let chunks =
         fixture.open_with(Config { extent_bytes, reserve_bytes: 2 * extent_bytes, after_crash: false });
     let catalogue = Arc::new(Catalogue::open(fixture.backend.clone(), chunks.clone()).unwrap());
     chunks.index.lock().assume(0, Provision::default()).unwrap();
     chunks.index.lock().replayed();
-    Copies { node: 0, catalogue, chunks }
+    Stores { node: 0, catalogue, chunks }
 }
 
 /// Other nodes that answer in another order than they were asked, both within a group and between groups.

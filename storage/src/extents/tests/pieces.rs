@@ -25,7 +25,7 @@ fn place(node: &Node, data_pieces: u32) {
         nodes: (0..width.into()).map(|id| v1::PlacedNode { id, ..Default::default() }).collect(),
         table: (0..SHARDS as u32).flat_map(row).collect(),
         may_have_pieces: true,
-        is_orderly: true,
+        is_rebalance: true,
         ..Default::default()
     }));
     while node.stores.chunks.index.lock().reconcile_some().unwrap() {}

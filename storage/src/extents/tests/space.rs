@@ -4,7 +4,7 @@ use gossamer_records::v1::RoomUse;
 
 use gossamer_records::placement::Form;
 
-use super::super::append::Lane;
+use super::super::append::Lifetime;
 use super::super::{ChunkError, Reservations};
 use super::*;
 use crate::extents::compact::compact_one;
@@ -45,7 +45,7 @@ fn a_hole_of_a_full_disk_costs_nothing() {
 fn a_torn_group_has_no_chunks() {
     let fixture = Fixture::new();
     let chunks = fixture.open();
-    let reservation = chunks.disks.folder().reserve(Form::Whole, 300, Lane::Lasting).unwrap();
+    let reservation = chunks.disks.folder().reserve(Form::Whole, 300, Lifetime::Long).unwrap();
     chunks.disks.folder().release_reservation(&reservation.location);
     let writing = reservation.write_lock.lock();
     let group = [1, 2, 3].map(|seed| chunk(seed, 300));
@@ -55,7 +55,7 @@ fn a_torn_group_has_no_chunks() {
         while chunks.disks.extents_from(0)[0].1 < 128 + 3 * 352 {
             std::thread::yield_now();
         }
-        let behind = chunks.disks.folder().reserve(Form::Whole, 300, Lane::Lasting).unwrap();
+        let behind = chunks.disks.folder().reserve(Form::Whole, 300, Lifetime::Long).unwrap();
         fixture.faults.full.store(true, Ordering::Relaxed);
         drop(writing);
         assert!(matches!(stored.join().unwrap(), Err(ChunkError::NoSpace { .. })));

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::Result;
 use bytes::Bytes;
 use gossamer_cluster_node::storage::catalogue::{Catalogue, Entry};
-use gossamer_cluster_node::storage::copies::{Copies, DropRound};
+use gossamer_cluster_node::storage::copies::{DropRound, Stores};
 use gossamer_cluster_node::storage::extents::{Chunks, Config, Pieces, Provision};
 use gossamer_cluster_node::storage::kv::memory::Memory as Rows;
 use gossamer_cluster_node::storage::{collect, repair};
@@ -35,7 +35,7 @@ impl repair::Source for Others {
 }
 
 pub(super) struct Machine {
-    pub(super) stores: Copies,
+    pub(super) stores: Stores,
     pub(super) round: Option<DropRound>,
     /// The placement under which it has said that it is drained.
     pub(super) drained_under: Option<u64>,
@@ -52,7 +52,7 @@ impl Machine {
         let catalogue = Arc::new(Catalogue::open(rows, chunks.clone())?);
         chunks.index.lock().assume(node, Provision::default())?;
         Ok(Machine {
-            stores: Copies { node, catalogue, chunks },
+            stores: Stores { node, catalogue, chunks },
             round: None,
             drained_under: None,
             disk,
@@ -80,7 +80,7 @@ impl Machine {
     /// Lets repair run, to which the other machines give this.
     pub(super) async fn repair(&self, chunk: Option<Bytes>) -> Result<()> {
         self.stores.chunks.index.bulk_room().measure_bulk_space()?;
-        let Copies { catalogue, chunks, .. } = self.stores.clone();
+        let Stores { catalogue, chunks, .. } = self.stores.clone();
         let running = repair::run(
             self.world.clone(),
             chunks,

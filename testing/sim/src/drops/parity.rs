@@ -43,14 +43,14 @@ pub(super) const ORDINARY_SCHEDULES: [&str; 7] = [
     "open piece:012 commit place3:0123 catch_up:0123 repair:0123 begin:012 answer:0123 finish:0 place2:210 catch_up:0123 \
      repair:012 begin:0123 answer:012 finish:0123",
     // To whole copies, and back.
-    "open scatter:012 piece:012 commit place:23 catch_up:0123 repair:23 begin:012 answer:23 finish:012 place2:3120 \
+    "open stripe:012 piece:012 commit place:23 catch_up:0123 repair:23 begin:012 answer:23 finish:012 place2:3120 \
      catch_up:0123 repair:01 begin:23 answer:0123 finish:23",
     // The file is stored again while an assignee is silent, also after it was deleted.
     "open piece:012 commit open renew:01 commit open delete collect collect catch_up:012 free:2 renew:01 commit",
     // A position is vacant.
     "open piece:012 commit place2:01 catch_up:0123 begin:2 answer:01 finish:2",
     // A machine that is no assignee makes up for a piece, which comes later and is not synced.
-    "open piece:01 confirm:3 commit catch_up:0123 scatter:2 begin:3 answer:012 finish:3 power_cut:012",
+    "open piece:01 confirm:3 commit catch_up:0123 stripe:2 begin:3 answer:012 finish:3 power_cut:012",
     // A machine is drained, or lost.
     "open piece:012 commit drain:0 place2:312 catch_up:0123 repair:3 begin:0 answer:123 finish:0 report:0 remove:0",
     "open piece:012 commit wipe:0 place2:012 barrier:0123 repair:0 open renew:012 commit",
@@ -95,7 +95,7 @@ impl ParityCluster {
             "commit" => self.commit()?,
             "place2" => self.place(2, machines)?,
             "place3" => self.place(3, machines)?,
-            "confirm" | "piece" | "renew" | "scatter" | "miscode" | "repair" | "wipe" => {
+            "confirm" | "piece" | "renew" | "stripe" | "miscode" | "repair" | "wipe" => {
                 for at in machines {
                     self.step_of(*at, action).await?;
                 }
@@ -124,7 +124,7 @@ impl ParityCluster {
                 self.spare = self.spare.and_then(|spare| spare.checked_sub(1));
                 self.seal.iter_mut().for_each(|seal| seal.confirmed.clear());
             }
-            ("scatter", Some(form)) => self.store(at, form)?,
+            ("stripe", Some(form)) => self.store(at, form)?,
             ("miscode", Some(Form::Piece(id))) => {
                 let zeros = vec![0; CONTENT.len().div_ceil(id.data_pieces())];
                 let wrong = Piece::of_body(&hash, id, CONTENT.len() as u32, zeros.into());
@@ -177,8 +177,10 @@ impl ParityCluster {
         let quorum = Quorum::new(&placement, &[]);
         let mut stripe = Stripe::new(&placement, &quorum);
         confirmed.into_iter().for_each(|(node, form)| stripe.add(node, form));
-        let is_renewed = placement.has_parity() && is_named && stripe.renews_named();
-        if (stripe.survives_loss() || is_renewed) && self.cluster.propose_commit(placement.index, number)? {
+        let is_deduplicated = placement.has_parity() && is_named && stripe.suffices_for_named();
+        if (stripe.survives_loss() || is_deduplicated)
+            && self.cluster.propose_commit(placement.index, number)?
+        {
             self.spare = self.spare.max(Some(stripe.survives_loss().into()));
         }
         Ok(())

@@ -103,7 +103,7 @@ impl Share {
             }
             let is_first = self.placement.index == 0 && placement.index > 0;
             // Chunks that were moving are endangered from now on.
-            if is_first || (self.placement.is_orderly && !placement.is_orderly) {
+            if is_first || (self.placement.is_rebalance && !placement.is_rebalance) {
                 self.pass = Pass::After(None);
             }
         }
@@ -150,8 +150,8 @@ impl Index {
     }
 
     /// Whether the placement says that the chunks which it moves are safe meanwhile. Does not block.
-    pub fn is_orderly(&self) -> bool {
-        self.share.lock().placement.is_orderly
+    pub fn is_rebalance(&self) -> bool {
+        self.share.lock().placement.is_rebalance
     }
 
     /// Whether the cluster has parity, or has ever had it.

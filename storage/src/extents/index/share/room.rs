@@ -112,8 +112,8 @@ impl BulkRoom<'_> {
         }
     }
 
-    /// Checks that uploads may add so many bytes, if `passing` bytes of those held are about to leave. Does not block.
-    pub fn takes_bulk(&self, bytes: u64, passing: u64) -> Result<(), BulkRefusal> {
+    /// Checks that uploads may add so many bytes, if `leaving` bytes of those held are about to leave. Does not block.
+    pub fn takes_bulk(&self, bytes: u64, leaving: u64) -> Result<(), BulkRefusal> {
         if !self.limits_bulk() {
             return Ok(());
         }
@@ -121,8 +121,8 @@ impl BulkRoom<'_> {
         // A former piece leaves only after its successor has come.
         let coming =
             if self.index.may_have_pieces() { self.index.health().healing().missing_bytes } else { 0 };
-        let passing = passing.saturating_sub(coming);
-        let lacking = (self.bulk_bytes() + bytes).saturating_sub(for_uploads(total) + passing);
+        let leaving = leaving.saturating_sub(coming);
+        let lacking = (self.bulk_bytes() + bytes).saturating_sub(for_uploads(total) + leaving);
         if lacking == 0 {
             return Ok(());
         }

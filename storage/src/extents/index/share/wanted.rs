@@ -196,7 +196,7 @@ impl IndexGuard<'_> {
         let now = absent.filter(|_| need.is_wanted()).map(|chunk| {
             // After a rebuild of the index, only a former piece shows that nothing was lost here.
             let is_moving = chunk.is_moving || (cause == Cause::Placement && !chunk.bad && held.has_pieces());
-            need.describe(Missing { is_moving: is_moving && self.is_orderly(), ..chunk })
+            need.describe(Missing { is_moving: is_moving && self.is_rebalance(), ..chunk })
         });
         if now != before {
             // In this order, the count is never too low.

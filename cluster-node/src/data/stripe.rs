@@ -26,7 +26,7 @@ use super::Port;
 use super::forms::encode_piece;
 use super::forward::Route;
 use super::refusal::Refusal;
-use crate::fetch::{Flight, SendError};
+use crate::fetch::{InFlightGuard, SendError};
 use crate::spread::list_substitutes;
 use crate::storage::copies::Stripe;
 use crate::storage::extents::{Chunks, Pieces, Purpose};
@@ -57,7 +57,7 @@ impl Assignees {
 }
 
 /// A chunk from a client, on its way to its assignees.
-pub(super) struct Scatter {
+pub(super) struct StripeWrite {
     pub(super) port: Arc<Port>,
     pub(super) route: Arc<Route>,
     pub(super) placement: Arc<Placement>,
@@ -78,7 +78,7 @@ struct Cut {
     own: Option<Form>,
 }
 
-impl Scatter {
+impl StripeWrite {
     /// Stores this node's part, and begins to send the others. `check` runs on a thread that may block, and returns the chunk if it
     /// matches its hash. Returns once enough earlier chunks of the upload have arrived.
     pub(super) async fn begin(
@@ -86,10 +86,10 @@ impl Scatter {
         check: impl FnOnce() -> Result<Bytes, Refusal> + Send + 'static,
     ) -> Result<(), Refusal> {
         let cut = self.cut(check).await?;
-        let flight = self.port.config.holders.in_flight.begin(self.hash);
+        let in_flight = self.port.config.holders.in_flight.begin(self.hash);
         let turn = self.route.take_turn().await;
         tokio::spawn(async move {
-            self.deliver(cut, flight).await;
+            self.deliver(cut, in_flight).await;
             drop(turn);
         });
         Ok(())
@@ -99,7 +99,7 @@ impl Scatter {
         &self,
         check: impl FnOnce() -> Result<Bytes, Refusal> + Send + 'static,
     ) -> Result<Cut, Refusal> {
-        let Scatter { hash, purpose, .. } = *self;
+        let StripeWrite { hash, purpose, .. } = *self;
         let leader = self.leader();
         let mut assigned: Vec<(u64, Form)> = self.placement.forms_of(Shard::of(&hash)).collect();
         let expected: Vec<_> = assigned.iter().copied().filter(|(node, _)| self.keeps_up(*node)).collect();
@@ -126,14 +126,14 @@ impl Scatter {
         self.port.chunks(cut).await
     }
 
-    async fn deliver(&self, Cut { chunk, pieces, substitutes, own }: Cut, _flight: Flight) {
+    async fn deliver(&self, Cut { chunk, pieces, substitutes, own }: Cut, _in_flight: InFlightGuard) {
         let (mut held, ()) = tokio::join!(self.send_all(pieces), self.forward(&chunk, &substitutes));
         held.extend(own.map(|form| (self.leader(), form)));
         held.extend(substitutes.iter().map(|node| (*node, Form::Whole)));
         let mut more = self.choose_substitutes(&held);
         more.retain(|node| !substitutes.contains(node));
         if more.contains(&self.leader()) {
-            let Scatter { hash, purpose, .. } = *self;
+            let StripeWrite { hash, purpose, .. } = *self;
             let whole = chunk.clone();
             if let Err(error) = self.port.chunks(move |chunks| chunks.put(hash, &whole, purpose)).await {
                 tracing::info!(%hash, %error, "a chunk whose pieces have not arrived cannot be stored");
