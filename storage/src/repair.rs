@@ -7,10 +7,12 @@
 //! # Layout
 //! - [`order`]: the orders in which missing chunks are listed; [`backlog`]: which chunks go by which order
 //! - [`find`]: finds missing chunks and forms groups; [`pace`]: how much is fetched together; [`sequence`]: stores the groups in order
+//! - [`throttle`]: keeps a conversion from filling the disks
 //!
 //! # Invariants
 //! - The chunks of at most [`CONCURRENT_GROUPS`] groups are in memory. A group has up to [`PART_CHUNKS`] chunks, or up to
 //!   [`FETCH_BYTES`](gossamer_records::limits::FETCH_BYTES) of small ones.
+//! - Endangered chunks do not wait for a conversion. A second search fetches them beside it, with as many groups again.
 
 mod backlog;
 mod find;
@@ -19,6 +21,7 @@ mod pace;
 mod sequence;
 #[cfg(test)]
 mod tests;
+mod throttle;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -37,9 +40,11 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use self::backlog::Backlog;
-use self::order::{MissingChunks, Order, Walk};
+use self::find::{Group, Scope};
+use self::order::{Order, Walk};
 use self::pace::Pace;
 use self::sequence::{Sequence, Turn};
+use self::throttle::Throttle;
 use super::catalogue::Catalogue;
 use super::extents::{ChunkError, Chunks, Pieces, Purpose, expand};
 use super::parity::Piece;
@@ -49,6 +54,10 @@ use super::parity::Piece;
 const CONCURRENT_GROUPS: usize = 3;
 /// First and longest pause when no node has the missing chunks.
 const BACK_OFF: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(10));
+/// During a conversion: the shortest pause between two searches for endangered chunks.
+const ENDANGERED_INTERVAL: Duration = Duration::from_secs(1);
+/// Such a search reads the rows of all missing chunks. If it was in vain, the pause is this many times as long as it took.
+const ENDANGERED_PAUSE_FACTOR: u32 = 10;
 
 /// Where missing chunks come from: the other nodes, or a fake in tests.
 pub trait Source: Send + Sync + 'static {
@@ -70,7 +79,8 @@ pub async fn run(
     shutdown: CancellationToken,
 ) {
     let backlog = Backlog::new(chunks.clone(), catalogue.clone());
-    let repair = Repair { world, chunks, catalogue, backlog, source, pace: Pace::default() };
+    let throttle = Throttle::new(chunks.clone(), world.blocking);
+    let repair = Repair { world, chunks, catalogue, backlog, source, pace: Pace::default(), throttle };
     let mut wait = BACK_OFF.0;
     loop {
         let progress = tokio::select! {
@@ -100,13 +110,14 @@ struct Repair {
     backlog: Backlog,
     source: Arc<dyn Source>,
     pace: Pace,
+    throttle: Throttle,
 }
 
 impl Repair {
     /// Goes once through all hash lists and missing chunks. Returns how many it finished.
     async fn pass(&self) -> Result<usize, ChunkError> {
         let expanded = self.blocking(expand).await?;
-        match self.fetch_missing().await.inspect_err(|_| self.backlog.note_walk(0)) {
+        match self.fetch_by_priority().await.inspect_err(|_| self.backlog.note_walk(0)) {
             Ok(fetched) => Ok(expanded + fetched),
             Err(error) if error.is_lack_of_room() => match self.fetch_lists().await? {
                 0 => Err(error),
@@ -116,26 +127,89 @@ impl Repair {
         }
     }
 
+    /// A pass through a conversion may take days, so endangered chunks are fetched beside it.
+    async fn fetch_by_priority(&self) -> Result<usize, ChunkError> {
+        if self.chunks.index.health().healing().moving == 0 {
+            return self.fetch_missing().await;
+        }
+        let has_ended = CancellationToken::new();
+        let all = async {
+            let fetched = Box::pin(self.fetch_missing()).await;
+            has_ended.cancel();
+            fetched
+        };
+        let (fetched, endangered) = tokio::join!(all, Box::pin(self.watch_endangered(&has_ended)));
+        Ok(fetched? + endangered)
+    }
+
     /// Small chunks come first: they are quick, and each may be a whole file.
     async fn fetch_missing(&self) -> Result<usize, ChunkError> {
-        let mut done = self.fetch_in(Order::Hashes(None)).await?;
-        if self.chunks.index.missing_queue().count() > 0 {
-            let queued = self.blocking(|chunks| chunks.index.queued_missing()).await;
-            done += self.fetch_in(Order::Queue(queued)).await?;
-        }
+        let mut done = self.fetch_in(Order::Hashes(None), Scope::All).await?;
+        done += self.fetch_queued(Scope::All).await?;
         if self.backlog.is_walk_due() {
-            let fetched = self.fetch_in(Order::Files(Walk::new(self.catalogue.clone()))).await?;
+            let fetched = self.fetch_in(Order::Files(Walk::new(self.catalogue.clone())), Scope::All).await?;
             self.backlog.note_walk(fetched);
             done += fetched;
         }
         Ok(done)
     }
 
-    async fn fetch_in(&self, order: Order) -> Result<usize, ChunkError> {
-        let sequence = if let Order::Hashes(_) = order { None } else { Some(Sequence::default()) };
+    /// Fetches endangered chunks whenever there are any, until the pass has ended. Returns how many came.
+    async fn watch_endangered(&self, has_ended: &CancellationToken) -> usize {
+        let mut done = 0;
+        let mut pause = ENDANGERED_INTERVAL;
+        while has_ended.run_until_cancelled(tokio::time::sleep(pause)).await.is_some() {
+            let began = Instant::now();
+            let fetched = self.fetch_endangered().await.unwrap_or_else(|error| {
+                tracing::warn!(%error, "fetching endangered chunks stopped early");
+                0
+            });
+            let factor = if fetched == 0 { ENDANGERED_PAUSE_FACTOR } else { 0 };
+            pause = ENDANGERED_INTERVAL.max(began.elapsed() * factor);
+            done += fetched;
+        }
+        done
+    }
+
+    /// Tries the orders that keep files in one piece first.
+    async fn fetch_endangered(&self) -> Result<usize, ChunkError> {
+        if self.count_endangered() == 0 {
+            return Ok(0);
+        }
+        let mut done = self.fetch_queued(Scope::Endangered).await?;
+        if self.backlog.is_worth_a_walk(self.count_endangered()) {
+            done += self.fetch_in(Order::Files(Walk::new(self.catalogue.clone())), Scope::Endangered).await?;
+        }
+        if self.count_endangered() > 0 {
+            done += self.fetch_in(Order::Hashes(None), Scope::Endangered).await?;
+        }
+        Ok(done)
+    }
+
+    /// The missing chunks that would wait behind moving ones. 0 while they are still being counted.
+    fn count_endangered(&self) -> u64 {
+        let moving = self.chunks.index.health().healing().moving;
+        if moving == 0 || self.chunks.is_finding_missing() {
+            return 0;
+        }
+        self.chunks.missing_count().saturating_sub(moving)
+    }
+
+    async fn fetch_queued(&self, scope: Scope) -> Result<usize, ChunkError> {
+        if self.chunks.index.missing_queue().count() == 0 {
+            return Ok(0);
+        }
+        let queued = self.blocking(|chunks| chunks.index.queued_missing()).await;
+        self.fetch_in(Order::Queue(queued), scope).await
+    }
+
+    async fn fetch_in(&self, order: Order, scope: Scope) -> Result<usize, ChunkError> {
+        let is_unordered = matches!(order, Order::Hashes(_)) && scope == Scope::All;
+        let sequence = (!is_unordered).then(Sequence::default);
         // Searching continues while groups are fetched, so a node that does not answer delays only its own group.
         let (groups, found) = mpsc::channel(1);
-        let (arrived, fetched) = tokio::try_join!(self.find(order, groups), self.fetch_all(found, sequence))?;
+        let (arrived, fetched) =
+            tokio::try_join!(self.find(order, scope, groups), self.fetch_all(found, sequence))?;
         Ok(arrived + fetched)
     }
 
@@ -154,10 +228,11 @@ impl Repair {
     /// Without a `sequence`, each group is stored when it arrives.
     async fn fetch_all(
         &self,
-        mut found: mpsc::Receiver<MissingChunks>,
+        mut found: mpsc::Receiver<Group>,
         mut sequence: Option<Sequence>,
     ) -> Result<usize, ChunkError> {
-        let (mut fetching, mut done) = (FuturesUnordered::new(), 0);
+        let mut fetching = FuturesUnordered::new();
+        let mut done = 0;
         loop {
             tokio::select! {
                 Some(group) = found.recv(), if fetching.len() < CONCURRENT_GROUPS => {
@@ -170,7 +245,8 @@ impl Repair {
     }
 
     /// Fetches a group, and returns how many of its chunks are now held and durable.
-    async fn fetch(&self, mut group: MissingChunks, mut turn: Option<Turn>) -> Result<usize, ChunkError> {
+    async fn fetch(&self, group: Group, mut turn: Option<Turn>) -> Result<usize, ChunkError> {
+        let Group { chunks: mut group, permit } = group;
         if turn.is_none() {
             // A walk may have become due since the group was formed.
             self.backlog.leave_out_ordered(&mut group);
@@ -189,6 +265,7 @@ impl Repair {
             return Ok(0);
         }
         let stored = self.blocking(move |chunks| store(chunks, hashes, fetched, copied)).await?;
+        drop(permit);
         drop(turn);
         self.settle(stored).await
     }
@@ -248,6 +325,16 @@ fn list_moved(chunks: &Chunks, hashes: Vec<Hash>) -> Result<Vec<(Hash, PieceId)>
     Ok(moved)
 }
 
+/// Whether former forms can go only after this chunk is stored, so that a full disk has to lend its reserve: its own, or those of the
+/// chunks behind it in a conversion.
+fn is_replacing(chunks: &Chunks, hash: &Hash) -> Result<bool, ChunkError> {
+    let index = &chunks.index;
+    if !index.may_have_pieces() {
+        return Ok(false);
+    }
+    Ok(!Pieces(chunks).forms(hash)?.is_empty() || (index.surplus_bytes() > 0 && index.is_moving(hash)?))
+}
+
 /// Stores what has arrived in the wanted forms, and in the order of `hashes`. Returns the hashes of those chunks.
 fn store(
     chunks: &Chunks,
@@ -259,8 +346,7 @@ fn store(
     hashes.retain(|hash| fetched.contains_key(hash) || copied.contains_key(hash));
     let mut whole = Vec::new();
     for hash in &hashes {
-        // A former piece can go only after this, so a full disk has to lend its reserve.
-        let is_replacing = chunks.index.may_have_pieces() && !Pieces(chunks).forms(hash)?.is_empty();
+        let is_replacing = is_replacing(chunks, hash)?;
         let purpose = if is_replacing { Purpose::Replace } else { Purpose::Repair };
         let piece = match (fetched.get(hash), chunks.index.wanted_piece(hash)?) {
             (Some(data), Some(id)) => Piece::cut(hash, data, id),

@@ -264,7 +264,7 @@ fn lost_content(left: &Left) -> String {
     match left.lost_shards() {
         0 => String::new(),
         shards => format!(
-            "; most large files may be lost, because the machines that answer have no copy, or too few pieces, of {shards} of their {SHARDS} shards (`gossamer verify` lists them once the lost machines are removed)"
+            "; most large files may be lost, because the machines that answer may have no copy, or too few pieces, of {shards} of their {SHARDS} shards (`gossamer verify` lists them once the lost machines are removed)"
         ),
     }
 }

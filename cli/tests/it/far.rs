@@ -125,6 +125,36 @@ fn continues_after_a_fire() {
     assert_eq!((&status["healthy"], &status["far"]), (&json!(true), &json!([])), "{status}");
 }
 
+/// The replica goes on without the content of a file, whose pieces come back with the home machines.
+#[test]
+fn uses_the_pieces_of_machines_that_return() {
+    let Some(hosts) = Hosts::on_loopback(4) else { return };
+    let clients = hosts.found("h1", "lab");
+    clients.up(&HOME[1..]);
+    clients.wait_voters("h1", 3);
+    hosts.up(FAR, &["--token", &clients.token, "--far"]);
+    clients.run("h1", &["config", "set", "copies", "2+1", "--yes"]).ok();
+    clients.run("h1", &["config", "set", "far-rate", "1KiB"]).ok();
+    wait_whole(&clients);
+    clients.put("h1", "docs/new", 1, LARGE_BYTES);
+    let last = clients.status("h1").unwrap()["log_index"].as_u64();
+    let has_record = |node: &Value| {
+        node["role"] == "far"
+            && node["missing_chunks"].as_u64() > Some(0)
+            && node["applied_index"].as_u64() >= last
+    };
+    wait_lasting("the record", || clients.nodes("h1").into_iter().find(has_record));
+
+    hosts.kill(&HOME);
+    hosts.kill(&[FAR]);
+    hosts.up(FAR, &["--far"]);
+    assert_eq!(recover(&clients, FAR)["incomplete"]["files"], json!(["docs/new"]));
+    HOME[1..].iter().for_each(|host| hosts.up(host, &[]));
+    let is_whole = |status: &Value| status["voters"] == 3 && status["missing_chunks"] == 0;
+    wait_lasting("the content", || clients.status(FAR).filter(is_whole));
+    clients.check(FAR, "docs/new", 1, LARGE_BYTES);
+}
+
 /// The first home machine is lost, and the second takes over. The replica follows without giving up what it has.
 #[test]
 fn survives_a_takeover_at_home() {

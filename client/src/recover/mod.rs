@@ -109,7 +109,7 @@ impl Client {
         Ok(Left { nodes, lost, voters, refusal: refusal.or(unknown), cluster, lost_shards })
     }
 
-    /// Judges by the placement of the node that would go on.
+    /// Judges by the placement of the node that would go on, with the tables that a conversion has yet to leave.
     async fn lost_shards(&self, cluster: &Target, nodes: &[Holding]) -> Result<usize, QueryFailure> {
         if nodes.iter().any(|left| left.is_far) {
             return Ok(0);
@@ -121,7 +121,7 @@ impl Client {
         if nodes.iter().all(|left| placement.is_arbiter(left.node)) {
             return Ok(SHARDS);
         }
-        Ok(placement.shards_without(|id| nodes.iter().any(|left| left.node == id)))
+        Ok(placement.count_shards_at_risk(|id| nodes.iter().any(|left| left.node == id)))
     }
 
     /// Returns the state of the cluster, once it is clear whether a leader has a majority. For a moment, queue servers still report a

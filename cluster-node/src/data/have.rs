@@ -9,6 +9,7 @@ use gossamer_proto::limits::HAVE_HASHES;
 use super::Port;
 use super::http::Http;
 use super::refusal::Refusal;
+use super::sent_chunks::plain_mark;
 use super::ticket::{Grant, TicketError};
 use crate::fetch::{Holders, Reach};
 use crate::storage::extents::{ChunkError, Chunks, Pieces};
@@ -44,6 +45,7 @@ pub(super) async fn answer(port: &Port, grant: Grant, hashes: Vec<Hash>) -> Resu
 }
 
 /// The chunks that a client need not send. Each is protected from the next two Collects on some node.
+#[derive(Default)]
 pub(crate) struct Held {
     asked: Vec<Hash>,
     here: BTreeSet<Hash>,
@@ -51,6 +53,8 @@ pub(crate) struct Held {
     elsewhere: Vec<Hash>,
     /// Not named, but their assignees may have pieces of them from an upload.
     striped: Vec<Hash>,
+    /// Nothing on this node's disk shows that the cluster has them.
+    unknown: Vec<Hash>,
 }
 
 impl Held {
@@ -61,8 +65,8 @@ impl Held {
         may_know: impl Fn(&Hash) -> bool,
     ) -> Result<Held, ChunkError> {
         let known: Vec<Hash> = asked.iter().copied().filter(may_know).collect();
-        let mut held =
-            Held { asked, here: known.iter().copied().collect(), elsewhere: Vec::new(), striped: Vec::new() };
+        let here = known.iter().copied().collect();
+        let mut held = Held { asked, here, ..Held::default() };
         for missing in chunks.pin(&known)? {
             if !held.here.remove(&missing) {
                 continue;
@@ -71,6 +75,8 @@ impl Held {
                 held.elsewhere.push(missing);
             } else if Pieces(chunks).may_be_striped(&missing)? {
                 held.striped.push(missing);
+            } else {
+                held.unknown.push(missing);
             }
         }
         Ok(held)
@@ -78,10 +84,18 @@ impl Held {
 
     /// Returns one byte for each hash: 1 if the chunk need not be sent.
     pub(crate) async fn answer(mut self, holders: &Holders) -> Bytes {
+        self.here.extend(self.striped.extract_if(.., |hash| holders.in_flight.contains(hash)));
+        let was_sent = |hash: &mut Hash| holders.striped.has(plain_mark(hash));
+        let mut sent: Vec<Hash> = self.striped.extract_if(.., was_sent).collect();
+        sent.extend(self.unknown.extract_if(.., was_sent));
+        if !sent.is_empty() {
+            // They are remembered for as long as their upload asks.
+            sent.iter().for_each(|hash| holders.striped.note(plain_mark(hash)));
+            self.here.extend(Box::pin(holders.pin(&sent, Reach::Responsive)).await);
+        }
         if !self.elsewhere.is_empty() {
             self.here.extend(Box::pin(holders.pin(&self.elsewhere, Reach::Everybody)).await);
         }
-        self.here.extend(self.striped.extract_if(.., |hash| holders.in_flight.contains(hash)));
         if !self.striped.is_empty() {
             self.here.extend(Box::pin(holders.pin(&self.striped, Reach::Assignees)).await);
         }

@@ -53,8 +53,9 @@ use gossamer_world::World;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
+pub(crate) use self::have::Held;
+pub(crate) use self::sent_chunks::SentChunks;
 pub(crate) use frames::Header;
-pub(crate) use have::Held;
 
 use self::calls::Calls;
 use self::forward::Forwards;

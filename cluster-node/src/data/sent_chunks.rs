@@ -25,7 +25,7 @@ pub(super) enum ChunkSender {
 
 /// The chunks that were sent lately.
 #[derive(Default)]
-pub(super) struct SentChunks(Mutex<Halves>);
+pub(crate) struct SentChunks(Mutex<Halves>);
 
 #[derive(Default)]
 struct Halves {
@@ -46,6 +46,11 @@ impl SentChunks {
         let halves = self.0.lock();
         halves.now.contains(&mark) || halves.before.contains(&mark)
     }
+}
+
+/// A short hash of a chunk alone, for a memory in which a wrong hit does no harm.
+pub(super) fn plain_mark(chunk: &Hash) -> u64 {
+    chunk.as_bytes().first_chunk().copied().map_or(0, u64::from_be_bytes)
 }
 
 /// A short hash of a chunk and its sender. Because `key` is secret, an attacker cannot search for a chunk that has the same hash as

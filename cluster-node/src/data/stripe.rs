@@ -26,6 +26,7 @@ use super::Port;
 use super::forms::encode_piece;
 use super::forward::Route;
 use super::refusal::Refusal;
+use super::sent_chunks::plain_mark;
 use crate::fetch::{InFlightGuard, SendError};
 use crate::spread::list_substitutes;
 use crate::storage::copies::Stripe;
@@ -87,6 +88,7 @@ impl StripeWrite {
     ) -> Result<(), Refusal> {
         let cut = self.cut(check).await?;
         let in_flight = self.port.config.holders.in_flight.begin(self.hash);
+        self.port.config.holders.striped.note(plain_mark(&self.hash));
         let turn = self.route.take_turn().await;
         tokio::spawn(async move {
             self.deliver(cut, in_flight).await;

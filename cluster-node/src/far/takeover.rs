@@ -20,7 +20,10 @@ pub(crate) fn list_commands(catalogue: &Catalogue, node: u64, storage_id: [u8; 1
     }
     let placement = catalogue.placement();
     if placement.is_selective() {
-        commands.push(Kind::SetPlacement(v1::Placement { index: placement.index, ..Default::default() }));
+        // Home machines may come back with the pieces of chunks that the replica lacks.
+        let may_have_pieces = placement.may_have_pieces;
+        let all = v1::Placement { index: placement.index, may_have_pieces, ..Default::default() };
+        commands.push(Kind::SetPlacement(all));
     }
     commands
 }

@@ -24,6 +24,7 @@ use tokio::time::timeout;
 use super::forms::{Assembler, InFlight, Ports, Reach, copy_pieces, pin_readable};
 use super::holder::{FetchError, Keeping, Offer, fetch, offer};
 use super::nodes::turns::Turns;
+use crate::data::SentChunks;
 use crate::net::peers::Peers;
 use crate::storage::catalogue::Catalogue;
 use crate::storage::extents::Chunks;
@@ -47,6 +48,8 @@ pub struct Holders {
     unfound: Mutex<BTreeSet<Hash>>,
     /// The chunks whose pieces this node is sending to their assignees.
     pub(crate) in_flight: InFlight,
+    /// The chunks whose pieces it has sent lately. They may lie anywhere after a change of the placement.
+    pub(crate) striped: SentChunks,
 }
 
 impl Source for Holders {
@@ -101,6 +104,7 @@ impl Holders {
             assembler,
             unfound: Mutex::default(),
             in_flight: InFlight::default(),
+            striped: SentChunks::default(),
         })
     }
 

@@ -5,8 +5,8 @@
 //!   uneven for the code do not count: then it has to stay readable without any one machine.
 //! - Each machine and each piece counts once.
 
-use gossamer_records::placement::{Form, Forms, Quorum, Unplaceable, Zone, check_machines};
-use gossamer_records::v1::{Duty, Placement};
+use gossamer_records::placement::{Form, Forms, Quorum, Zone, are_zones_too_uneven};
+use gossamer_records::v1::Placement;
 use gossamer_world::known_bug::{KnownBug, is_back};
 
 /// The forms of one chunk that nodes have confirmed, or are expected to.
@@ -73,43 +73,12 @@ impl<'a> Stripe<'a> {
     }
 }
 
-/// Whether no table could survive the loss of a zone, as after the first machine of a second zone has joined. Absent machines count.
-fn are_zones_too_uneven(placement: &Placement) -> bool {
-    if placement.nodes.iter().all(|node| node.zone.is_empty()) {
-        return false;
-    }
-    let mut nodes = placement.nodes.clone();
-    for node in nodes.iter_mut().filter(|node| node.duty() == Duty::Absent) {
-        node.set_duty(Duty::Data);
-        node.space_bytes = 1;
-    }
-    matches!(check_machines(placement.scheme(), &nodes), Err(Unplaceable::Zones(_)))
-}
-
 #[cfg(test)]
 mod tests {
     use gossamer_records::placement::PieceId;
     use gossamer_records::v1::PlacedNode;
 
     use super::*;
-
-    #[test]
-    fn zones_count_only_if_a_table_could_survive_their_loss() {
-        let are_too_uneven = |zones: &[(&str, Duty)]| {
-            let node = |(id, (zone, duty)): (u64, &(&str, Duty))| PlacedNode {
-                id,
-                space_bytes: 1,
-                zone: (*zone).to_owned(),
-                duty: (*duty).into(),
-            };
-            let nodes = (0..).zip(zones).map(node).collect();
-            are_zones_too_uneven(&Placement { copies: 2, data_pieces: 2, nodes, ..Placement::default() })
-        };
-        let [a, b] = ["a", "b"].map(|zone| (zone, Duty::Data));
-        assert!(are_too_uneven(&[a, a, a, b]));
-        assert!(!are_too_uneven(&[a, a, a]));
-        assert!(!are_too_uneven(&[a, a, b, ("c", Duty::Absent)]));
-    }
 
     #[test]
     fn whole_copies_make_up_for_pieces_in_other_zones() {

@@ -28,6 +28,8 @@ pub struct DropSweep {
     extents: BTreeSet<u64>,
     /// Surplus that was listed, but did not fit into the last round.
     listed: Vec<Hash>,
+    /// Whether an assignee has failed to answer in any round so far.
+    has_silent_assignee: bool,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -57,6 +59,9 @@ impl DropSweep {
         self.stage = Stage::Dropping;
         let limit = if stores.catalogue.placement().has_parity() { CUT_CHUNKS } else { HAVE_HASHES };
         let hashes = self.list_extents(stores, limit)?;
+        if hashes.is_empty() {
+            stores.chunks.index.bulk_room().set_silent_assignee(self.has_silent_assignee);
+        }
         stores.begin_drop_of(hashes)
     }
 
@@ -72,7 +77,10 @@ impl DropSweep {
 
     /// Ends the round that was begun last, and returns the chunks that it has dropped.
     pub fn finish_round(&mut self, stores: &Stores, round: &DropRound) -> Result<Vec<Hash>, ChunkError> {
-        stores.chunks.index.bulk_room().set_silent_assignee(!round.silent.is_empty());
+        if !round.silent.is_empty() {
+            self.has_silent_assignee = true;
+            stores.chunks.index.bulk_room().set_silent_assignee(true);
+        }
         if let Stage::Dropping = self.stage {
             if !round.checksums.is_empty() && !round.silent.is_empty() {
                 // Further cuts would only take space.

@@ -64,7 +64,11 @@ impl Backlog {
 
     fn is_long(&self) -> bool {
         let index = &self.chunks.index;
-        let missing = index.health().missing_large().saturating_sub(index.missing_queue().count());
+        self.is_worth_a_walk(index.health().missing_large().saturating_sub(index.missing_queue().count()))
+    }
+
+    /// Whether a walk pays for so many large chunks.
+    pub(super) fn is_worth_a_walk(&self, missing: u64) -> bool {
         if missing <= PART_CHUNKS as u64 {
             return false;
         }

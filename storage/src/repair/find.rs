@@ -1,38 +1,52 @@
 //! Finds missing chunks page by page, and forms groups that are fetched together.
 
 use std::collections::BTreeSet;
-use std::ops::ControlFlow;
-use std::time::Duration;
 
 use gossamer_records::hash::Hash;
 use gossamer_records::limits::{INLINE_BYTES, PART_CHUNKS, QUESTION_CHUNKS};
 use tokio::sync::mpsc;
-use tokio::time::{Instant, sleep};
 
 use super::Repair;
 use super::order::{MissingChunks, Order, PAGE_CHUNKS};
+use super::throttle::Permit;
 use crate::extents::{ChunkError, Chunks, Pieces, expand};
 
-/// How long a conversion waits at least for drops to make room. It waits a second more for each [`SURVEYED_BYTES_PER_SECOND`] of surplus.
-const DROP_PATIENCE: Duration = Duration::from_secs(10);
-/// How much surplus a sweep surely surveys in a second, before it drops any.
-const SURVEYED_BYTES_PER_SECOND: u64 = 10 << 30;
-const ROOM_POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// Which of the missing chunks are fetched.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Scope {
+    /// The large ones wait for the throttle.
+    All,
+    /// The throttle has paused the large ones.
+    Small,
+    /// Those that are not merely moving. They may take the room of uploads.
+    Endangered,
+}
+
+/// Chunks that are fetched together.
+pub(super) struct Group {
+    pub(super) chunks: MissingChunks,
+    /// To be kept until they are stored.
+    pub(super) permit: Option<Permit>,
+}
 
 impl Repair {
-    /// Passes on all chunks that have to be fetched. Returns how many arrived without being fetched. Ends early if the receiver is gone.
+    /// Passes on all chunks that have to be fetched. Returns how many arrived without being fetched.
     pub(super) async fn find(
         &self,
         mut order: Order,
-        groups: mpsc::Sender<MissingChunks>,
+        mut scope: Scope,
+        groups: mpsc::Sender<Group>,
     ) -> Result<usize, ChunkError> {
         let mut arrived = 0;
-        loop {
+        // Only the order of hashes has small chunks.
+        while scope != Scope::Small || matches!(order, Order::Hashes(_)) {
             let read = move |chunks: &Chunks| order.next_page(chunks).map(|page| (order, page));
-            let (rest, Some(mut page)) = self.blocking(read).await? else { return Ok(arrived) };
+            let (rest, Some(mut page)) = self.blocking(read).await? else { break };
             order = rest;
             let is_full = page.len() == PAGE_CHUNKS;
-            if let Order::Hashes(_) = order {
+            if scope == Scope::Endangered {
+                page = self.blocking(move |chunks| keep_endangered(chunks, page)).await?;
+            } else if let Order::Hashes(_) = order {
                 self.backlog.leave_out_ordered(&mut page);
             } else if self.chunks.index.health().healing().moving > 0 {
                 // A conversion may take days, and nothing is freed while the hash list of a new file waits.
@@ -48,66 +62,69 @@ impl Repair {
             }
             // If the backlog is long, small chunks are fetched without waiting: hardly any are being forwarded, and receiving one
             // twice costs little.
-            let is_waited_for = |(_, length): &(Hash, usize)| !is_full || *length > INLINE_BYTES;
             let (may_come, at_once): (MissingChunks, MissingChunks) =
-                absent.into_iter().partition(is_waited_for);
-            if self.send_groups(&at_once, &groups).await.is_break() {
-                return Ok(arrived);
-            }
+                absent.into_iter().partition(|chunk| !is_full || is_large(chunk));
+            self.send_groups(&at_once, &mut scope, &groups).await?;
             let hashes = may_come.iter().map(|(hash, _)| *hash).collect();
             let rest = self.chunks.await_arriving(self.world.blocking, hashes).await?;
             // Forwarded chunks that arrived meanwhile are settled in the next pass.
             arrived += may_come.len() - rest.len();
             let rest: BTreeSet<Hash> = rest.into_iter().collect();
             let rest: MissingChunks = may_come.into_iter().filter(|(hash, _)| rest.contains(hash)).collect();
-            if self.send_groups(&rest, &groups).await.is_break() {
-                return Ok(arrived);
-            }
+            self.send_groups(&rest, &mut scope, &groups).await?;
         }
+        Ok(arrived)
     }
 
+    /// Narrows the scope if the throttle pauses.
     async fn send_groups(
         &self,
         mut absent: &[(Hash, usize)],
-        groups: &mpsc::Sender<MissingChunks>,
-    ) -> ControlFlow<()> {
+        scope: &mut Scope,
+        groups: &mpsc::Sender<Group>,
+    ) -> Result<(), ChunkError> {
         while !absent.is_empty() {
-            if absent[0].1 > INLINE_BYTES {
-                self.await_drops().await?;
-            }
             // The group is formed only when the channel has room for it, because the pace may have changed.
-            let Ok(permit) = groups.reserve().await else { break };
-            let (group, rest) = absent.split_at(group_length(absent, self.pace.bytes()));
-            permit.send(group.to_vec());
-            absent = rest;
-        }
-        ControlFlow::Continue(())
-    }
-
-    /// Keeps a conversion from taking the room of uploads. It waits rather than skips: a former form can go only once all assignees have
-    /// the same chunk, so they have to keep to one order. Ends the pass if no drops can come, and nothing is in danger.
-    async fn await_drops(&self) -> ControlFlow<()> {
-        let index = &self.chunks.index;
-        let patience = DROP_PATIENCE + Duration::from_secs(index.surplus_bytes() / SURVEYED_BYTES_PER_SECOND);
-        let deadline = Instant::now() + patience;
-        while index.bulk_room().should_await_drops() {
-            if Instant::now() >= deadline {
-                let healing = index.health().healing();
-                if healing.moving_bytes >= healing.missing_bytes && index.bulk_room().has_silent_assignee() {
-                    return ControlFlow::Break(());
+            let Ok(slot) = groups.reserve().await else { break };
+            let mut chunks = absent[..group_length(absent, self.pace.bytes())].to_vec();
+            let mut permit = None;
+            if *scope == Scope::All && chunks.iter().any(is_large) {
+                permit = self.throttle.admit(&chunks).await?;
+                match &permit {
+                    Some(permit) => chunks.truncate(permit.chunks),
+                    None => *scope = Scope::Small,
                 }
-                index.bulk_room().lower_headroom();
-                break;
             }
-            sleep(ROOM_POLL_INTERVAL).await;
+            absent = &absent[chunks.len()..];
+            if *scope == Scope::Small {
+                chunks.retain(|chunk| !is_large(chunk));
+            }
+            if !chunks.is_empty() {
+                slot.send(Group { chunks, permit });
+            }
         }
-        ControlFlow::Continue(())
+        Ok(())
     }
+}
+
+fn is_large((_, length): &(Hash, usize)) -> bool {
+    *length > INLINE_BYTES
+}
+
+fn keep_endangered(chunks: &Chunks, missing: MissingChunks) -> Result<MissingChunks, ChunkError> {
+    let mut endangered = MissingChunks::new();
+    for (hash, length) in missing {
+        if !chunks.index.is_moving(&hash)? {
+            endangered.push((hash, length));
+        }
+    }
+    Ok(endangered)
 }
 
 /// Returns the chunks that have arrived meanwhile, and the others.
 fn split_off_held(chunks: &Chunks, missing: MissingChunks) -> Result<(Vec<Hash>, MissingChunks), ChunkError> {
-    let (mut held, mut absent) = (Vec::new(), MissingChunks::new());
+    let mut held = Vec::new();
+    let mut absent = MissingChunks::new();
     for (hash, length) in missing {
         if Pieces(chunks).has_sufficient(&hash)? { held.push(hash) } else { absent.push((hash, length)) }
     }

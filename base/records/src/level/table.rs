@@ -251,7 +251,8 @@ pub const LEVELS: &[Level] = &[
             ("Reserve", &[1, 2, 3, 4, 5, 6]),
             ("Room", &[1, 2, 3]),
             // Parity.
-            ("Placement", &[500, 501, 502]),
+            ("Placement", &[500, 501, 502, 503]),
+            ("FormerTable", &[1, 2, 3]),
             // Partners.
             ("Command", &[400]),
             ("Commit", &[400]),

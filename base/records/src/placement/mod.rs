@@ -5,7 +5,7 @@
 //!
 //! # Layout
 //! - `copies`: the setting; `form`: whole chunks and pieces; `shard`: ranges of hashes
-//! - `plan`: assigns the shards; `quorum`: which nodes a write needs
+//! - `plan`: assigns the shards; `quorum`: which nodes a write needs; `former`: the tables that a conversion leaves
 //!
 //! # Invariants
 //! - With `copies all`, only arbiters are spared. With `copies N`, a node that is not listed has no shards.
@@ -13,6 +13,7 @@
 
 mod copies;
 mod form;
+mod former;
 mod plan;
 mod quorum;
 mod shard;
@@ -21,7 +22,7 @@ use std::collections::BTreeMap;
 
 pub use copies::{Copies, NotCopies};
 pub use form::{Form, Forms, MAX_DATA_PIECES, MAX_PARITY_PIECES, PieceId};
-pub use plan::{Unplaceable, capacity_bytes, check_machines, plan};
+pub use plan::{Unplaceable, are_zones_too_uneven, capacity_bytes, check_machines, plan};
 pub use quorum::Quorum;
 pub use shard::{SHARDS, Shard, Shards};
 
@@ -146,12 +147,18 @@ impl Placement {
         counts
     }
 
-    /// The number of shards that the surviving assignees cannot read. 0 with `all`.
+    /// The number of shards that the surviving assignees cannot read, even if they miss nothing. 0 with `all`.
     pub fn shards_without(&self, survives: impl Fn(u64) -> bool) -> usize {
-        let needed = self.scheme().data_pieces();
-        let is_lost =
-            |shard: &Shard| self.assignees_of(*shard).filter(|node| survives(*node)).count() < needed;
-        Shard::all().filter(|shard| self.is_spread() && is_lost(shard)).count()
+        Shard::all().filter(|shard| !self.is_readable(*shard, &survives)).count()
+    }
+
+    /// The same, together with the shards whose unconverted chunks the surviving nodes may be unable to read.
+    pub fn count_shards_at_risk(&self, survives: impl Fn(u64) -> bool) -> usize {
+        let is_safe = |shard: &Shard| {
+            self.is_readable(*shard, &survives)
+                && self.former_tables.iter().all(|table| table.is_readable(*shard, &survives))
+        };
+        SHARDS - Shard::all().filter(is_safe).count()
     }
 
     /// The bytes of bulk chunks, each counted once, with which the first node is full.
@@ -176,8 +183,14 @@ impl Placement {
             && self.nodes.iter().all(|node| Duty::try_from(node.duty).is_ok())
             && self.table.len().is_multiple_of(SHARDS)
             && self.table.len() <= full_length
+            && self.former_tables.len() <= former::MAX_FORMER_TABLES
             && self.table.iter().all(|at| is_data(at) || is_vacant(at))
             && Shard::all().all(|shard| is_distinct(self.row(shard)))
+    }
+
+    fn is_readable(&self, shard: Shard, survives: impl Fn(u64) -> bool) -> bool {
+        !self.is_spread()
+            || self.assignees_of(shard).filter(|node| survives(*node)).count() >= self.scheme().data_pieces()
     }
 
     fn wants_all(&self) -> bool {

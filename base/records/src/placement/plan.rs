@@ -11,7 +11,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
 
 use super::{Copies, SHARDS, Shard, VACANT, Zone};
-use crate::v1::{PlacedNode, Placement};
+use crate::v1::{Duty, FormerTable, PlacedNode, Placement};
 
 /// Why some machines cannot store files as the setting `copies` asks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -45,6 +45,19 @@ pub fn check_machines(copies: Copies, nodes: &[PlacedNode]) -> Result<(), Unplac
         return Err(Unplaceable::Zones(copies));
     }
     Ok(())
+}
+
+/// Whether no table could survive the loss of a zone, as after the first machine of a second zone has joined. Absent machines count.
+pub fn are_zones_too_uneven(placement: &Placement) -> bool {
+    if placement.nodes.iter().all(|node| node.zone.is_empty()) {
+        return false;
+    }
+    let mut nodes = placement.nodes.clone();
+    for node in nodes.iter_mut().filter(|node| node.duty() == Duty::Absent) {
+        node.set_duty(Duty::Data);
+        node.space_bytes = 1;
+    }
+    matches!(check_machines(placement.scheme(), &nodes), Err(Unplaceable::Zones(_)))
 }
 
 /// The number of nodes in each zone that can be given shards.
@@ -98,7 +111,7 @@ pub fn plan(former: &Placement, copies: Copies, nodes: Vec<PlacedNode>) -> Place
     }
     let places = table.rows.into_iter().flatten();
     let vacant = copies.has_parity().then_some(VACANT);
-    Placement {
+    let planned = Placement {
         index: former.index,
         copies: copies.survives().map_or(0, |spare| spare as u32 + 1),
         nodes,
@@ -106,7 +119,8 @@ pub fn plan(former: &Placement, copies: Copies, nodes: Vec<PlacedNode>) -> Place
         data_pieces: if copies.has_parity() { copies.data_pieces() as u32 } else { 0 },
         may_have_pieces: former.may_have_pieces || copies.has_parity(),
         ..Placement::default()
-    }
+    };
+    Placement { former_tables: FormerTable::list(former, &planned), ..planned }
 }
 
 /// The capacity that [`plan`] would give, in bytes of content, without making a table. 0 for `all`.
@@ -134,13 +148,13 @@ struct Table {
 impl Table {
     fn new(copies: Copies, nodes: &[PlacedNode]) -> Self {
         let takers: Vec<usize> = (0..nodes.len()).filter(|at| nodes[*at].takes_shards()).collect();
-        let (mut first, mut zones) = (BTreeMap::new(), vec![0; nodes.len()]);
+        let mut first = BTreeMap::new();
+        let mut zones = vec![0; nodes.len()];
         for at in &takers {
             zones[*at] = *first.entry(nodes[*at].failure_zone()).or_insert(*at);
         }
         let machines = copies.machines().unwrap_or(0);
         let width = if copies.has_parity() { machines } else { machines.min(takers.len()) };
-        let (loads, quotas) = (vec![0; nodes.len()], vec![0; nodes.len()]);
         Table {
             takers,
             zones,
@@ -148,8 +162,8 @@ impl Table {
             repeats: width.saturating_sub(first.len()),
             zone_limit: find_zone_limit(copies, &count_takers(nodes)),
             rows: vec![vec![None; width]; SHARDS],
-            loads,
-            quotas,
+            loads: vec![0; nodes.len()],
+            quotas: vec![0; nodes.len()],
         }
     }
 

@@ -20,7 +20,9 @@ use crate::storage::extents::Pieces;
 pub(crate) enum Reach {
     /// The assignees that are not silent.
     Assignees,
-    /// After those all others, for chunks that are not readable yet.
+    /// After those the others that are not silent, for chunks that are not readable yet.
+    Responsive,
+    /// The same, and the silent ones, too.
     Everybody,
 }
 
@@ -49,8 +51,11 @@ pub(in crate::fetch) async fn pin_readable(
 
     let rest: Vec<Hash> =
         found.iter().filter(|(_, forms)| !forms.are_readable()).map(|(hash, _)| *hash).collect();
-    if reach == Reach::Everybody && !rest.is_empty() {
-        ask_all(assembler, others.iter().map(|node| (*node, rest.clone())).collect(), &mut found).await;
+    if reach != Reach::Assignees && !rest.is_empty() {
+        let asked =
+            others.iter().filter(|node| reach == Reach::Everybody || !assembler.ports.is_silent(**node));
+        let questions = asked.map(|node| (*node, rest.clone())).collect();
+        ask_all(assembler, questions, &mut found).await;
     }
     found.into_iter().filter(|(_, forms)| forms.are_readable()).map(|(hash, _)| hash).collect()
 }

@@ -126,10 +126,14 @@ impl Planner {
         let basis = self.basis(lead, term).await?;
         let placed = place(lead, &basis, term).await;
         lead.node.spread.publish(self.summaries.next(lead, &basis.census).await);
-        if placed? == basis.present.index && basis.present.is_gathering {
-            end_gathering(lead, &basis, term).await?;
+        if placed? != basis.present.index {
+            return Ok(());
         }
-        Ok(())
+        if basis.present.is_gathering {
+            end_gathering(lead, &basis, term).await
+        } else {
+            end_conversion(lead, &basis, term).await
+        }
     }
 }
 
@@ -173,6 +177,21 @@ fn is_intact(census: &Census, present: &Placement) -> bool {
     })
 }
 
+/// Removes the former tables, if every assignee holds what the present one asks.
+async fn end_conversion(
+    lead: &Lead,
+    Basis { census, present, .. }: &Basis,
+    term: u64,
+) -> Result<(), Unplaced> {
+    if present.former_tables.is_empty()
+        || !present.shard_counts().into_keys().all(|node| census.is_complete(node, present))
+    {
+        return Ok(());
+    }
+    let _open = lead.node.proposer.unpaused().await;
+    propose(lead, Placement { former_tables: Vec::new(), ..Placement::clone(present) }, term).await.map(drop)
+}
+
 /// Removes the table, if a majority of the voters holds everything.
 async fn end_gathering(
     lead: &Lead,
@@ -205,6 +224,7 @@ async fn end_gathering(
                 table: Vec::new(),
                 is_gathering: false,
                 is_rebalance: false,
+                former_tables: Vec::new(),
                 ..Placement::clone(present)
             };
             return propose(lead, gathered, term).await.map(drop);

@@ -31,6 +31,11 @@ pub(super) fn renamed(placement: &Placement, census: &Census) -> Placement {
         if let Some(node) = renamed.nodes.iter_mut().find(|node| is_former(node.id)) {
             node.id = report.id;
         }
+        for table in &mut renamed.former_tables {
+            if let Some(id) = table.nodes.iter_mut().find(|id| is_former(**id)) {
+                *id = report.id;
+            }
+        }
     }
     renamed
 }

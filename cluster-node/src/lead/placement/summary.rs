@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use gossamer_proto::placement::{Quorum, SHARDS, Shard, capacity_bytes, for_uploads};
+use gossamer_proto::placement::{Quorum, SHARDS, Shard, are_zones_too_uneven, capacity_bytes, for_uploads};
 use gossamer_proto::v1::{NodeReport, Placement, SpreadReport};
 use tokio::time::Instant;
 
@@ -58,6 +58,7 @@ impl Summaries {
             unheard_shards: unheard_shards(&placement, census) as u32,
             rebuild_ms: self.rebuild_ms(census),
             data_pieces: placement.data_pieces,
+            are_zones_too_uneven: are_zones_too_uneven(&placement),
             converting_bytes: census.reports.values().map(count_unconverted).sum(),
             converting_total_bytes: shares.map(|share| share.assigned_bytes).sum(),
             converting_ms: self.converting_ms(&placement, census),
@@ -112,7 +113,7 @@ fn count_unconverted(report: &NodeReport) -> u64 {
 fn unheard_shards(placement: &Placement, census: &Census) -> usize {
     let answers = |node: u64| census.reports.contains_key(&node);
     if placement.is_spread() {
-        return placement.shards_without(answers);
+        return placement.count_shards_at_risk(answers);
     }
     let mut holders = census.members.iter().copied().filter(|node| !placement.is_arbiter(*node)).peekable();
     if holders.peek().is_none() || holders.any(answers) { 0 } else { SHARDS }

@@ -180,7 +180,8 @@ impl BulkSeal<'_> {
         let Seal { context, view, .. } = self.seal;
         let excluded = own_refusal.is_some().then_some(view.id);
         let mut failures: BTreeMap<u64, Failure> = excluded.zip(own_refusal).into_iter().collect();
-        let (mut asks, mut feasible_at) = (FuturesUnordered::new(), Instant::now());
+        let mut asks = FuturesUnordered::new();
+        let mut feasible_at = Instant::now();
         while !tally.is_complete() {
             context.leads(view.term)?;
             if context.node.catalogue.placement().index != self.placement.index {

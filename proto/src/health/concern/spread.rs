@@ -13,7 +13,7 @@ use crate::v1::{Duty, ShareReport, SpreadReport};
 /// The most urgent first.
 pub(super) fn all(state: &ClusterState<'_>) -> Vec<Concern> {
     let Some(spread) = &state.best.spread else { return Vec::new() };
-    let of_cluster = [too_few(spread), filling(spread), zone_with_majority(state)];
+    let of_cluster = [too_few(spread), filling(spread), uneven_zones(spread), zone_with_majority(state)];
     let of_nodes = state.live.iter().map(|report| duty(report.id, report.share.as_ref()?, spread, state));
     of_cluster.into_iter().chain(of_nodes).flatten().collect()
 }
@@ -61,6 +61,16 @@ fn filling(spread: &SpreadReport) -> Option<Concern> {
             size::bytes(free)
         );
         Concern::warning(About::Disk, "the cluster is nearly full", next)
+    })
+}
+
+fn uneven_zones(spread: &SpreadReport) -> Option<Concern> {
+    spread.are_zones_too_uneven.then(|| {
+        let next = format!(
+            "the zones are too uneven for `copies {}`, so only machines may fail: add machines in other zones, or change that setting",
+            spread.scheme()
+        );
+        Concern::warning(About::Spare, "large files may not survive the loss of a zone", next)
     })
 }
 

@@ -157,11 +157,14 @@ impl Space {
 
     /// Returns whether `bytes` of large chunks will fit above the reserve only once dead records are removed. Starts nothing.
     pub fn waits_for_dead_space(&self, bytes: u64) -> io::Result<bool> {
-        let pool = self.disks.large_pool();
-        let room = self.disks.space_of(pool)?.free.saturating_sub(self.min_free());
-        let dead: u64 =
-            self.disks.members(pool).iter().map(|disk| disk.layout.lock().extents.sums().dead).sum();
-        Ok(room < bytes && dead >= bytes)
+        let disks = self.disks.members(self.disks.large_pool());
+        let dead: u64 = disks.iter().map(|disk| disk.layout.lock().extents.sums().dead).sum();
+        Ok(self.measure_large_room()? < bytes && dead >= bytes)
+    }
+
+    /// Asks the disks for large chunks for their free space above the reserve, in bytes.
+    pub(crate) fn measure_large_room(&self) -> io::Result<u64> {
+        Ok(self.disks.space_of(self.disks.large_pool())?.free.saturating_sub(self.min_free()))
     }
 
     /// Asks the data folder for the free space above the reserve, in bytes.

@@ -85,7 +85,7 @@ impl Node {
     }
 
     /// Returns the task of repair. The other nodes answer only after `silence`.
-    fn repair_task(&self, silence: Duration) -> impl Future<Output = ()> + use<> {
+    pub(super) fn repair_task(&self, silence: Duration) -> impl Future<Output = ()> + use<> {
         let source = UnevenSource { contents: self.contents.clone(), answers_from: Instant::now() + silence };
         self.fixture.repair(&self.stores.chunks, Arc::new(source), CancellationToken::new())
     }

@@ -7,8 +7,9 @@ use gossamer_records::placement::{Form, Forms, PieceId, SHARDS};
 use gossamer_records::v1::{self, command::Kind};
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
+use tokio::time::sleep;
 
-use super::super::{ExtentCheck, Pieces, expand, take_inventory};
+use super::super::{ExtentCheck, Pieces, Provision, expand, take_inventory};
 use super::order::{LARGE_BYTES, Node};
 use super::*;
 use crate::copies::DropSweep;
@@ -16,6 +17,17 @@ use crate::parity::Piece;
 
 /// Gives the node each position of `K+1` for some shards.
 fn place(node: &Node, data_pieces: u32) {
+    place_after(node, data_pieces, Loss::None);
+}
+
+/// What was lost before a placement.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Loss {
+    None,
+    Machine,
+}
+
+fn place_after(node: &Node, data_pieces: u32, loss: Loss) {
     let width = data_pieces + 1;
     let row = |shard: u32| (0..width).map(move |position| (position + shard) % width);
     node.apply(Kind::SetPlacement(v1::Placement {
@@ -25,7 +37,7 @@ fn place(node: &Node, data_pieces: u32) {
         nodes: (0..width.into()).map(|id| v1::PlacedNode { id, ..Default::default() }).collect(),
         table: (0..SHARDS as u32).flat_map(row).collect(),
         may_have_pieces: true,
-        is_rebalance: true,
+        is_rebalance: loss == Loss::None,
         ..Default::default()
     }));
     while node.stores.chunks.index.lock().reconcile_some().unwrap() {}
@@ -98,6 +110,57 @@ async fn another_code_moves_chunks_in_their_order_and_a_loss_endangers_them() {
     drop_surplus(&node, &[1, 2, 3]);
     assert_eq!(chunks.index.surplus_bytes(), 0);
     node.assert_contiguous("from 2+1 to 3+1", 95.0);
+}
+
+/// Begins to go from `2+1` to `3+1`, with room for about half of the new pieces.
+fn node_that_converts_nearly_full(loss: Loss) -> Node {
+    let node = node_with_whole_copies(LARGE_BYTES, 20);
+    let index = &node.stores.chunks.index;
+    index.lock().assume(0, Provision { space_bytes: Some(3 << 20), ..Provision::default() }).unwrap();
+    place(&node, 2);
+    drop_surplus(&node, &[1, 2]);
+    index.bulk_room().measure_bulk_space().unwrap();
+    place_after(&node, 3, loss);
+    node
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_conversion_pauses_before_the_disk_is_full_while_an_assignee_is_down() {
+    for loss in [Loss::None, Loss::Machine] {
+        let node = node_that_converts_nearly_full(loss);
+        let chunks = &node.stores.chunks;
+        let repair = tokio::spawn(node.repair_task(Duration::ZERO));
+        for _ in 0..60 {
+            sleep(Duration::from_secs(5)).await;
+            drop_surplus(&node, &[1, 2]);
+        }
+        assert!((10..50).contains(&chunks.missing_count()), "{loss:?}: {}", chunks.missing_count());
+        assert_eq!(chunks.index.bulk_room().takes_bulk(200_000, 0), Ok(()), "{loss:?}");
+
+        for _ in 0..20 {
+            drop_surplus(&node, &[1, 2, 3]);
+            sleep(Duration::from_secs(5)).await;
+        }
+        assert_eq!((chunks.missing_count(), chunks.index.surplus_bytes()), (0, 0), "{loss:?}");
+        repair.abort();
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn rot_is_repaired_while_a_conversion_waits() {
+    let node = node_that_converts_nearly_full(Loss::None);
+    let chunks = &node.stores.chunks;
+    let repair = tokio::spawn(node.repair_task(Duration::ZERO));
+    sleep(Duration::from_secs(6)).await;
+    let damaged = node.files[0][0];
+    let pieces = Pieces(chunks).get_all(&damaged).unwrap();
+    let converted = pieces.iter().find(|piece| piece.head().id.data_pieces() == 3).unwrap();
+    node.fixture.damage(&converted.head().encode());
+    chunks.suspect(&damaged).unwrap();
+    sleep(Duration::from_secs(3)).await;
+    let healing = chunks.index.health().healing();
+    assert!(healing.moving > 10 && healing.healed == 1, "{healing:?}");
+    repair.abort();
 }
 
 #[test]

@@ -29,7 +29,8 @@ fn ideal_bytes(copies: u64, nodes: &[PlacedNode]) -> u64 {
 fn uneven_machines_fill_up_together() {
     let mut former = Placement::default();
     for seed in 0..40 {
-        let (copies, zones) = (2 + draw(seed, 0, 3), draw(seed, 1, 5));
+        let copies = 2 + draw(seed, 0, 3);
+        let zones = draw(seed, 1, 5);
         let node = |id: u64| PlacedNode {
             id,
             space_bytes: (1 + draw(seed, 10 + id as usize, 32)) << 38,
@@ -70,10 +71,8 @@ fn a_machine_that_joins_or_leaves_moves_little_more_than_its_share() {
                     .filter(|node| former.assignees_of(shard).all(|old| old != *node))
                     .count()
             };
-            let (moved, share) = (
-                Shard::all().map(new).sum::<usize>(),
-                placed.table.len() / ids.len().max(former.nodes.len()),
-            );
+            let moved: usize = Shard::all().map(new).sum();
+            let share = placed.table.len() / ids.len().max(former.nodes.len());
             assert!(moved * 10 <= share * 12, "seed {seed}, step {step}: {moved} for a share of {share}");
             former = placed;
         }
@@ -140,4 +139,40 @@ fn no_zone_has_more_pieces_than_may_be_lost() {
         }
     }
     assert!(planned > 5);
+}
+
+#[test]
+fn zones_count_only_if_a_table_could_survive_their_loss() {
+    let are_too_uneven = |zones: &[(&str, Duty)]| {
+        let node = |(id, (zone, duty)): (u64, &(&str, Duty))| PlacedNode {
+            id,
+            space_bytes: 1,
+            zone: (*zone).to_owned(),
+            duty: (*duty).into(),
+        };
+        let nodes = (0..).zip(zones).map(node).collect();
+        are_zones_too_uneven(&Placement { copies: 2, data_pieces: 2, nodes, ..Placement::default() })
+    };
+    let [a, b] = ["a", "b"].map(|zone| (zone, Duty::Data));
+    assert!(are_too_uneven(&[a, a, a, b]));
+    assert!(!are_too_uneven(&[a, a, a]));
+    assert!(!are_too_uneven(&[a, a, b, ("c", Duty::Absent)]));
+}
+
+#[test]
+fn unconverted_chunks_are_judged_by_every_table_that_they_may_follow() {
+    let place = |former: &Placement, copies: &str| plan(former, copies.parse().unwrap(), equal(0..5));
+    let whole = place(&place(&Placement::default(), "2"), "3");
+    assert!(whole.former_tables.is_empty(), "levels without parity have no such field");
+    let narrow = place(&Placement::default(), "4+1");
+    let halfway = place(&narrow, "3");
+    let again = place(&place(&halfway, "5"), "5");
+    assert_eq!([&narrow, &halfway, &again].map(|placed| placed.former_tables.len()), [0, 1, 2]);
+    for placed in [&halfway, &again] {
+        assert_eq!(placed.count_shards_at_risk(|node| node > 0), 0);
+        assert_eq!(placed.shards_without(|node| node > 1), 0);
+        assert_eq!(placed.count_shards_at_risk(|node| node > 1), SHARDS);
+    }
+    let grown = (6..26).fold(narrow, |former, count| plan(&former, Copies::Whole(3), equal(0..count)));
+    assert!(grown.is_valid() && grown.count_shards_at_risk(|node| node > 1) == SHARDS);
 }

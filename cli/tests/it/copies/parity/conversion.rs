@@ -2,10 +2,13 @@
 
 use std::{fs, thread};
 
-use super::{CLIENT, FILE_MIB, Spread, await_conversion, set_copies, start};
+use gossamer_testbed::{Loopback, Need, lacks};
+use serde_json::{Value, json};
+
+use super::{CLIENT, FILE_MIB, Spread, await_conversion, set_copies, start, sum_stored_mib};
 use crate::cluster::wait_lasting;
 use crate::content::{self, MIB};
-use crate::hosts::{Disk, Hosts};
+use crate::hosts::{Disk, Hosts, Network};
 
 const MACHINES: [&str; 5] = ["h2", "h3", "h4", "h5", "h6"];
 /// Around the limits of small files, of pieces and of chunks.
@@ -92,6 +95,64 @@ fn changed_halfway_grown_and_drained() {
     cluster.same("g");
 }
 
+/// The conversion cannot end while a machine is down, so its progress stands still. The change comes from the web UI.
+#[test]
+fn status_shows_a_conversion_that_the_web_ui_has_begun() {
+    if lacks(&[Need::Program("curl")]) {
+        return;
+    }
+    let Some(hosts) = Hosts::on_loopback(4) else { return };
+    let cluster = start(&hosts, &[""; 3], "3");
+    cluster.put(2);
+    cluster.settles(3, 3 * 2 * FILE_MIB);
+    hosts.kill(&["h4"]);
+
+    let origin = format!("http://127.0.0.1:{}", Loopback::http_port("h2"));
+    let jar = hosts.path("h2").join("cookies").display().to_string();
+    let call = |method: &str, route: &str, body: Value| {
+        let url = format!("{origin}/api/{route}");
+        let curl = ["curl", "-sS", "--noproxy", "*", "-b", &jar, "-c", &jar, "-w", " %{http_code}", &url];
+        let headers = ["-H", &format!("origin: {origin}"), "-H", "x-gossamer: 1"];
+        hosts.run("h2", &[&curl[..], &headers, &["-X", method, "-d", &body.to_string()]].concat()).ok().text()
+    };
+    call("POST", "session", json!({ "key": cluster.clients.token }));
+    for (body, text, status) in [
+        (json!({ "value": "2+1", "dry_run": true }), "after, with copies 2+1", "200"),
+        (json!({ "value": "2+1" }), "needs a confirmation", "400"),
+        (json!({ "value": "2+3", "confirmed": true }), "K+M", "400"),
+        (json!({ "value": "2+1", "confirmed": true }), "", "204"),
+    ] {
+        let answer = call("PUT", "settings/copies", body);
+        assert!(answer.contains(text) && answer.ends_with(status), "{answer}");
+    }
+    // Each of the two machines has to cut half of 6 MiB.
+    wait_lasting("the progress", || {
+        cluster.sh("g status").text().find("  convert   0 % done, 6.0 MiB left\n")
+    });
+    hosts.up("h4", &[]);
+    await_conversion(&cluster, 3, "2+1");
+}
+
+/// The leader has no piece of some chunks, and the new placement does not say where they are.
+#[test]
+fn an_upload_from_a_pipe_outlasts_a_change_of_the_setting() {
+    let Some(hosts) = Hosts::on_loopback(6) else { return };
+    let cluster = start(&hosts, &["-v --collect-every 7s"; 5], "2+1");
+    let dir = hosts.path(CLIENT);
+    content::write(&dir.join("dump"), 1, 40 * MIB);
+    let source = "head -c 39M dump; for _ in $(seq 100); do [ -e go ] || sleep 1; done; tail -c 1M dump";
+    let count_collects = || hosts.log("h2", "up").matches("unused since this collect").count();
+    thread::scope(|scope| {
+        scope.spawn(|| cluster.sh(&format!("({source}) | g put - big/dump")).ok());
+        wait_lasting("the first pieces", || (sum_stored_mib(&cluster) >= 24).then_some(()));
+        set_copies(&cluster, "2");
+        let before = count_collects();
+        wait_lasting("three Collects", || (count_collects() >= before + 3).then_some(()));
+        fs::write(dir.join("go"), "").unwrap();
+    });
+    cluster.sh("g cat big/dump | cmp - dump").ok();
+}
+
 /// Fills disks of this size to nine tenths of what the first setting holds, and goes to the second and back.
 fn convert_nearly_full(machines: &[&str], disk_size: &str, [tight, roomy]: [&str; 2]) {
     let Some(hosts) = Hosts::on_loopback(machines.len() as u8 + 1) else { return };
@@ -106,9 +167,9 @@ fn convert_nearly_full(machines: &[&str], disk_size: &str, [tight, roomy]: [&str
     let data_pieces = tight.split_once('+').map_or(1, |(data, _)| data.parse().unwrap());
     cluster.put(space_bytes as usize * data_pieces * 9 / 10 / (FILE_MIB * MIB));
 
-    for copies in [tight, roomy, tight] {
+    for (seed, copies) in (0..).zip([tight, roomy, tight]) {
         set_copies(&cluster, copies);
-        cluster.clients.put(CLIENT, "other/meanwhile", copies.len() as u64, 100_000);
+        cluster.clients.put(CLIENT, "other/meanwhile", seed, 100_000);
         await_conversion(&cluster, machines.len(), copies);
         cluster.same("g");
     }
@@ -122,4 +183,16 @@ fn between_all_and_parity_at_nine_tenths() {
 #[test]
 fn between_two_codes_at_nine_tenths() {
     convert_nearly_full(&MACHINES, "64m", ["3+2", "2+1"]);
+}
+
+#[test]
+fn status_warns_if_a_join_makes_the_zones_too_uneven() {
+    let Some(hosts) = Hosts::on_loopback(5) else { return };
+    let cluster = start(&hosts, &["--zone office"; 3], "2+1");
+    let warns = |status: &Value| status["concerns"].to_string().contains("not survive the loss of a zone");
+    assert!(!warns(&cluster.status("parity", |status| status["space"]["parity"].is_object())));
+    cluster.join("h5", "--zone cellar");
+    cluster.status("the warning", warns);
+    set_copies(&cluster, "2");
+    cluster.status("the warning to end", |status| !warns(status));
 }

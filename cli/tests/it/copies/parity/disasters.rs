@@ -2,7 +2,9 @@
 
 use std::fs;
 
-use super::{CLIENT, FILE_MIB, Spread, await_conversion, start};
+use serde_json::Value;
+
+use super::{CLIENT, FILE_MIB, Spread, await_conversion, set_copies, start};
 use crate::cluster::wait_lasting;
 use crate::hosts::{Clients, Hosts};
 
@@ -78,5 +80,34 @@ fn a_backup_refills_a_recovered_cluster_and_restores_a_new_one() {
     ["h3", "h4"].into_iter().for_each(|host| cluster.join(host, ""));
     cluster.settles(3, 4 * FILE_MIB * 3 / 2);
     await_conversion(&cluster, 3, "2+1");
+    cluster.same("g");
+}
+
+/// Without two of its machines, `4+1` cannot be converted. By the new table alone, nothing would seem lost.
+#[test]
+fn a_loss_during_a_conversion_is_judged_by_the_former_pieces() {
+    let Some(hosts) = Hosts::on_loopback(6) else { return };
+    let cluster = start(&hosts, &[""; 5], "4+1");
+    fill(&cluster, 4, 5);
+    let id = cluster.clients.id(CLIENT, "h6");
+    let warns = |status: &Value| status["concerns"].to_string().contains("may be unreadable");
+    let has_five_copies = |status: &Value| status["space"]["copies"] == 5;
+    hosts.kill(&["h5", "h6"]);
+    cluster.status("the warning", warns);
+    set_copies(&cluster, "5");
+    assert!(warns(&cluster.status("the new placement", has_five_copies)));
+    cluster.sh(&format!("g node remove {id}")).fails(2, "may have the last copy");
+    hosts.kill(&["h4"]);
+    wait_lasting("the warning of recover", || {
+        cluster.sh("g recover").output().find("large files may be lost")
+    });
+
+    ["h4", "h5", "h6"].into_iter().for_each(|host| hosts.up(host, &[]));
+    cluster.settles(5, 5 * 4 * FILE_MIB);
+    await_conversion(&cluster, 5, "5");
+    hosts.kill(&["h5", "h6"]);
+    assert!(!warns(
+        &cluster.status("the loss", |status| has_five_copies(status) && status["tolerates"] == 0)
+    ));
     cluster.same("g");
 }

@@ -2,7 +2,7 @@
 
 use gossamer_testbed::{Need, lacks};
 
-use super::{CLIENT, FILE_MIB, Spread, start};
+use super::{CLIENT, FILE_MIB, await_conversion, set_copies, start, sum_stored_mib};
 use crate::content::{self, MIB};
 use crate::hosts::{Gateway, Hosts, Release};
 
@@ -52,9 +52,25 @@ fn s3_with_ranges_and_copies() {
     cluster.same("g");
 }
 
-fn sum_stored_mib(cluster: &Spread<'_>) -> usize {
-    let nodes = cluster.clients.nodes(CLIENT);
-    nodes.iter().filter_map(|node| node["stored_bytes"].as_u64()).sum::<u64>() as usize / MIB
+/// Its hash list is whole on every machine, and its content is not.
+#[test]
+fn a_file_of_over_a_gibibyte_is_read_with_a_machine_down_and_converted() {
+    let Some(hosts) = Hosts::on_loopback(4) else { return };
+    let cluster = start(&hosts, &[""; 3], "2+1");
+    content::write(&hosts.path(CLIENT).join("image"), 1, 21 * MIB);
+    cluster.sh("truncate -s 1030M image; g put image big/image").ok();
+    // All zeros are one chunk.
+    cluster.settles(3, 22 * 3 / 2);
+    hosts.kill(&["h2"]);
+    cluster.sh("g cat big/image | cmp - image").ok();
+    hosts.up("h2", &[]);
+    for (copies, stored_mib) in [("all", 22 * 3), ("2+1", 22 * 3 / 2)] {
+        set_copies(&cluster, copies);
+        cluster.settles(3, stored_mib);
+        await_conversion(&cluster, 3, copies);
+    }
+    hosts.kill(&["h3"]);
+    cluster.sh("g cat big/image | cmp - image").ok();
 }
 
 /// A commit seals all chunks of its file. Those that were stored before must not get two whole copies because of it.

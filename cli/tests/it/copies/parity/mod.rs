@@ -12,6 +12,7 @@ use gossamer_proto::level;
 use serde_json::json;
 
 use super::{CLIENT, FILE_MIB, Spread};
+use crate::content::MIB;
 use crate::hosts::Hosts;
 
 /// Starts machines with these options on h2 and the hosts after it, and sets `copies`.
@@ -25,6 +26,11 @@ fn start<'hosts>(hosts: &'hosts Hosts, machines: &[&str], copies: &str) -> Sprea
 #[track_caller]
 fn set_copies(cluster: &Spread<'_>, copies: &str) {
     cluster.sh(&format!("g config set copies {copies} --yes")).ok();
+}
+
+fn sum_stored_mib(cluster: &Spread<'_>) -> usize {
+    let nodes = cluster.clients.nodes(CLIENT);
+    nodes.iter().filter_map(|node| node["stored_bytes"].as_u64()).sum::<u64>() as usize / MIB
 }
 
 /// Waits until no conversion is left, and `verify` finds so many nodes whole.

@@ -11,6 +11,7 @@ use gossamer_records::placement::{Shards, for_uploads};
 use tokio::time::Instant;
 
 use super::wanted::Need;
+use crate::extents::disk_set::Pool;
 use crate::extents::index::Index;
 use crate::extents::rows::payload_length;
 use crate::kv::backend::BackendError;
@@ -54,14 +55,14 @@ pub(super) struct Account {
     /// What they held when that could last be read.
     held_bytes: u64,
     refused_at: Option<Instant>,
-    /// The room that repair leaves to uploads while surplus is about to go, once it is known.
-    headroom: Option<u64>,
+    /// The room that repair leaves to uploads while surplus is about to go.
+    headroom: u64,
     has_silent_assignee: bool,
 }
 
 impl Account {
     pub(super) fn renew_headroom(&mut self) {
-        self.headroom = None;
+        self.headroom = 0;
     }
 }
 
@@ -84,6 +85,11 @@ impl BulkRoom<'_> {
         let mut disk_bytes = self.index.disks.space_of(pool)?.free + self.index.disks.large_bytes();
         for disk in self.index.disks.members(pool) {
             disk_bytes += disk.layout.lock().extents.sums().dead;
+            if pool == Pool::Large {
+                // Compaction and conversions borrow from the reserve, which the free space of the pool does not show.
+                let borrowed = disk.space.reserve.min_free().saturating_sub(disk.space.last_free());
+                disk_bytes = disk_bytes.saturating_sub(borrowed);
+            }
         }
         disk_bytes = disk_bytes.saturating_sub(self.index.disks.folder().space.reserve.min_free());
         self.index.share.lock().room.disk_bytes = disk_bytes;
@@ -131,17 +137,22 @@ impl BulkRoom<'_> {
         Err(if is_coming { BulkRefusal::Freeing } else { BulkRefusal::Full(room) })
     }
 
-    /// Whether repair should wait for drops, which will free the former forms of what it has converted. Does not block.
-    pub(crate) fn should_await_drops(&self) -> bool {
-        let BulkSpace { total, room, .. } = self.bulk_space();
-        let mut share = self.index.share.lock();
-        if !share.placement.may_have_pieces || share.surplus.bytes == 0 || total == 0 {
-            return false;
+    /// Returns the room that repair has to leave to uploads, because drops will free the former forms of what it has converted. `None`
+    /// if it need not wait for any: little is missing, or no room is left to keep. Does not block.
+    pub(crate) fn find_headroom(&self) -> Option<u64> {
+        if !self.index.may_have_pieces() || self.index.surplus_bytes() == 0 {
+            return None;
         }
-        room < *share.room.headroom.get_or_insert_with(|| (total / HEADROOM_DIVISOR).min(room / 2))
+        let BulkSpace { total, room, .. } = self.bulk_space();
+        if self.index.health().healing().missing_bytes <= room / 2 {
+            return None;
+        }
+        let headroom = &mut self.index.share.lock().room.headroom;
+        *headroom = (total / HEADROOM_DIVISOR).min(room / 2).max(*headroom);
+        (*headroom > 0).then_some(*headroom)
     }
 
-    /// Notes whether an assignee has failed to answer in the last round of drops.
+    /// Notes whether an assignee has failed to answer in the last sweep of drops.
     pub(crate) fn set_silent_assignee(&self, is_silent: bool) {
         self.index.share.lock().room.has_silent_assignee = is_silent;
     }
@@ -153,7 +164,7 @@ impl BulkRoom<'_> {
     /// Lets repair take half of the room that is left, because no drops have come.
     pub(crate) fn lower_headroom(&self) {
         let room = self.bulk_space().room;
-        self.index.share.lock().room.headroom = Some(room / 2);
+        self.index.share.lock().room.headroom = room / 2;
     }
 
     /// Returns those of the missing chunks that repair should fetch now.
