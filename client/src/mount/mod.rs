@@ -10,7 +10,7 @@
 //! - `patch`: makes a patch, from which it will `trim` unchanged bytes, and for which it hashes only some `pieces` of a chunk
 //! - `extras`: the extended attributes and access times that answers have brought; `holes`: the hashes of zeros
 //! - `reservation`: the room for writes that a mount accepts
-//! - `folder_times`: when names last came or went in folders; `writable`: where the key may write
+//! - `folder_times`: when names last came or went in folders; `writable`: where the key may write; [`WriteOnly`]: changes where it may not read
 //! - `hard_links`: files with several names; `devices`: block and character devices
 //! - `cluster`: what other programs ask about mounts; `rollback`: the session in which a folder is rolled back
 //!
@@ -51,6 +51,7 @@ mod trim;
 mod volume;
 mod writable;
 mod write;
+mod write_only;
 
 pub use detached::Detached;
 pub use devices::Device;
@@ -72,6 +73,7 @@ pub use session::{Lease, Session, SessionId};
 pub use stage::Staged;
 pub use volume::{Change, Cursor, Feed, Space, Volume};
 pub use writable::Writable;
+pub use write_only::WriteOnly;
 
 /// The length of a chunk, to compute with positions in files.
 pub const CHUNK_BYTES: u64 = gossamer_proto::limits::CHUNK_BYTES as u64;

@@ -85,7 +85,8 @@ impl Volume {
         Ok(volume)
     }
 
-    pub(super) fn new(client: &Client, folder: &str, cache_bytes: usize) -> Volume {
+    /// As [`Volume::open`], without its checks. While the key may read nothing in the folder, all lookups are denied.
+    pub fn new(client: &Client, folder: &str, cache_bytes: usize) -> Volume {
         Volume {
             client: client.at_present(),
             cache: Arc::new(Cache::new(cache_bytes)),
@@ -291,14 +292,22 @@ impl Volume {
         if name.is_empty() || !folder.starts_with(retained) {
             return retained.starts_with(&folder).then(bare).transpose();
         }
-        let first =
-            if folder.len() > NAME_BYTES { None } else { self.client.list(&folder, "", 1).await?.0.pop() };
-        match first {
-            Some(first) if first.name == folder => self.record(&folder).await,
+        let found = match self.find_first(&folder).await? {
+            Some(first) if first == folder => self.record(&folder).await,
             None if folder != retained && is_bucket(&folder) => Ok(None),
             None if folder != retained => self.record(name).await,
             _ => bare().map(Some),
+        };
+        hide_denied(found)
+    }
+
+    /// The first name in a folder that the key may read.
+    async fn find_first(&self, folder: &str) -> Result<Option<String>, MountError> {
+        if folder.len() > NAME_BYTES {
+            return Ok(None);
         }
+        let listed = self.client.list(folder, "", 1).await.map_err(MountError::from);
+        hide_denied(listed.map(|(mut page, _)| page.pop().map(|first| first.name)))
     }
 
     async fn ask(&self, task: v1::LookUp) -> Result<Box<v1::LookedUp>, MountError> {
@@ -307,6 +316,14 @@ impl Volume {
         let mut found: Box<v1::LookedUp> = self.client.ask_for(task, &mut self.client.mount_budget()).await?;
         self.writable.note(self.folder(), &mut found);
         Ok(found)
+    }
+}
+
+/// As in the present, a name that the key may not read does not exist for it.
+fn hide_denied<T>(found: Result<Option<T>, MountError>) -> Result<Option<T>, MountError> {
+    match found {
+        Err(MountError::Denied(_)) => Ok(None),
+        found => found,
     }
 }
 

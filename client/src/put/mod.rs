@@ -173,7 +173,7 @@ impl Client {
 }
 
 impl<'a> Put<'a> {
-    fn run(self, source: &'a mut dyn Source) -> BoxFuture<'a, Result<Stored, PutError>> {
+    pub(crate) fn run(self, source: &'a mut dyn Source) -> BoxFuture<'a, Result<Stored, PutError>> {
         Box::pin(async move {
             self.progress.total(source.length());
             self.check_length(source.length())?;

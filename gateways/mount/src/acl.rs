@@ -16,7 +16,7 @@ use crate::Ownership;
 use crate::caller::Caller;
 use crate::content::attributes::Update;
 use crate::content::draft::PERMISSION_BITS;
-use crate::node::NodeId;
+use crate::node::{NodeId, Place};
 use crate::refusal::refuse;
 use crate::state::FileSystem;
 
@@ -68,7 +68,10 @@ impl<'a> Acl<'a> {
         let state = self.fs.state();
         let node = state.nodes.get(&self.id).ok_or(Errno::STALE)?;
         let of_owner = (node.metadata().mode >> OWNER_SHIFT) & 0o7;
-        let permissions = if state.has_write_right(node) { of_owner } else { of_owner & !WRITE };
+        // Windows asks for write access to a previous version that it restores. Samba grants that by the ACL.
+        let is_restorable = matches!(node.place, Place::Past(1.., _)) && state.may_write(&node.entry.name);
+        let permissions =
+            if is_restorable || state.has_write_right(node) { of_owner } else { of_owner & !WRITE };
         Ok(encode(&[OWNER_TAG, GROUP_TAG, OTHERS_TAG].map(|tag| (tag, permissions))))
     }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use gossamer_client::Client;
-use gossamer_client::mount::{SessionId, Volume};
+use gossamer_client::mount::{MountError, SessionId, Volume};
 use gossamer_proto::v1::Application;
 
 use crate::memory::Memory;
@@ -101,7 +101,13 @@ impl Config {
             self.start_timeout,
             Box::pin(Volume::open(client, &self.folder, self.memory().chunk_bytes)),
         );
-        let volume = opened.await.map_err(|_| Error::NoAnswer(self.start_timeout))??;
+        let volume = match opened.await.map_err(|_| Error::NoAnswer(self.start_timeout))? {
+            // The person of a share may have nothing but drop folders.
+            Err(MountError::Denied(_)) if matches!(self.access, Access::Within(_)) => {
+                Volume::new(client, &self.folder, self.memory().chunk_bytes)
+            }
+            opened => opened?,
+        };
         volume.folder_times().keep();
         Ok(volume)
     }

@@ -6,6 +6,7 @@
 //! - `names`: finds, lists and changes names, and keeps what is known of them
 //! - `content`: opens, reads, writes and commits files
 //! - `locks`: file locks, and the mount leases behind them
+//! - `drops`: the folders of a share in which its person may only write; `rights`: how the mount learns of them
 //! - `state`, `node`: what these share; `session`: fencing; `upkeep`: work that no call waits for
 //! - `caller`: the program behind a request; `acl`: what Samba is told of rights; `refusal`: logs what an error number cannot say
 //!
@@ -20,6 +21,7 @@ mod acl;
 mod caller;
 mod config;
 mod content;
+mod drops;
 mod error;
 pub mod fstab;
 mod kernel;
@@ -28,6 +30,7 @@ mod memory;
 mod names;
 mod node;
 mod refusal;
+mod rights;
 mod run;
 mod session;
 mod state;
@@ -43,4 +46,6 @@ pub use kernel::point::MountPoint;
 pub use kernel::stand_in;
 #[doc(hidden)]
 pub use names::spelling;
+pub use names::versions::VERSIONS_FOLDER;
+pub use rights::{KeyRights, Reception, RightsSender};
 pub use run::{Ending, Mount};

@@ -49,6 +49,23 @@ pub(crate) enum Place {
     Snapshots,
     /// In the snapshot with this number. With 0, it is a file of the present that a folder covers.
     Past(u64, Arc<Volume>),
+    /// Nowhere: this is the folder of [previous versions](crate::names::versions).
+    Versions,
+    /// Nowhere: this leads to the snapshots that were taken in this second of Unix time.
+    Second(u64),
+    /// In a [drop folder](crate::drops), from which the key cannot read it.
+    Dropped,
+}
+
+impl Place {
+    pub(crate) fn is_read_only(&self) -> bool {
+        matches!(self, Place::Snapshots | Place::Past(..) | Place::Versions | Place::Second(_))
+    }
+
+    /// Whether no other mount can lock the node, or give it a name.
+    pub(crate) fn is_private(&self) -> bool {
+        self.is_read_only() || matches!(self, Place::Dropped)
+    }
 }
 
 pub(crate) struct Node {

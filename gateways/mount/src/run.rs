@@ -1,5 +1,6 @@
 //! Starts and stops a mount.
 
+use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,10 +15,12 @@ use tokio::time::{Instant, timeout};
 use crate::content::saves::Finisher;
 use crate::kernel::Connection;
 use crate::locks::LEASE_POLL_INTERVAL;
+use crate::names::key_watch::KeyWatch;
 use crate::names::path;
 use crate::node::{now, plain_folder};
+use crate::rights::Reach;
 use crate::state::FileSystem;
-use crate::{Access, Config, Error, MountPoint, upkeep};
+use crate::{Access, Config, Error, MountPoint, rights, upkeep};
 
 /// How long a mount that stops merges patches. It leaves the rest to the cluster.
 const MERGE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -29,6 +32,7 @@ pub struct Mount {
     fs: Arc<FileSystem>,
     connection: Connection,
     path: PathBuf,
+    reach: Reach,
     _upkeep: JoinSet<()>,
 }
 
@@ -73,10 +77,18 @@ impl Mount {
         let volume = config.open(&client).await?;
         let path = point.path().to_owned();
         let at = path.display().to_string();
+        let mut reach = Reach::Everything;
         *session = match config.access {
             Access::ReadOnly => None,
             Access::Exclusive => Some(volume.begin_standby(&config.application, &config.machine, &at).await?),
-            Access::Within(outer) => Some(volume.begin_within(Some(outer), &config.machine, &at).await?),
+            Access::Within(outer) => match volume.begin_within(Some(outer), &config.machine, &at).await {
+                // Such a session requires the right to read something.
+                Err(MountError::Denied(_)) => {
+                    reach = Reach::OnlyDropFolders;
+                    Some(volume.begin(&config.machine, &at).await?)
+                }
+                begun => Some(begun?),
+            },
             Access::Shared => match volume.begin(&config.machine, &at).await {
                 Err(MountError::Denied(why)) => {
                     tracing::warn!("files can only be read: {why}");
@@ -103,7 +115,7 @@ impl Mount {
         }
         let fs = Arc::new(FileSystem::new(config, at, volume, session.clone()));
         let connection = Connection::open(&fs, point).await?;
-        Ok(Mount { _upkeep: upkeep::start(&fs), fs, connection, path })
+        Ok(Mount { _upkeep: upkeep::start(&fs), fs, connection, path, reach })
     }
 
     /// The absolute path of the mount point.
@@ -122,6 +134,19 @@ impl Mount {
         if let Some(session) = &self.fs.state().session {
             session.report_failing(failing);
         }
+    }
+
+    /// Lets changes of the rights of this key, which is that of the client, also apply to cached names.
+    pub fn watch_key(&self, name: String) {
+        self.fs.state().key_watch = Some(KeyWatch::new(name));
+    }
+
+    /// Goes by the rights that a [`RightsSender`](crate::RightsSender) sends to this socket. If that fails, the last ones stay.
+    pub async fn follow_rights(&self, socket: impl AsFd) -> ! {
+        if let Err(error) = Box::pin(rights::follow(&self.fs, self.reach, socket.as_fd())).await {
+            tracing::debug!("the mount is told no further rights: {error}");
+        }
+        std::future::pending().await
     }
 
     /// Waits until the mount cannot go on.

@@ -60,7 +60,7 @@ impl FileSystem {
 impl State {
     /// Fails unless this node may be changed now. Returns the number of evictions, for [`FileSystem::send`].
     pub(crate) fn admit(&mut self, id: NodeId) -> Result<u64> {
-        if matches!(self.node(id)?.place, Place::Snapshots | Place::Past(..)) {
+        if self.node(id)?.place.is_read_only() {
             return Err(Errno::ROFS);
         }
         self.session.as_ref().ok_or(Errno::ACCESS)?;
@@ -75,11 +75,16 @@ impl State {
     pub(crate) fn has_write_right(&self, node: &Node) -> bool {
         self.session.is_some()
             && match node.place {
-                Place::Snapshots | Place::Past(..) => false,
                 Place::Kept | Place::Removed => true,
-                _ if node.entry.is_folder() => self.writable.covers(&path::folder(&node.path)),
-                _ => self.writable.covers(&node.path),
+                _ if node.place.is_read_only() => false,
+                _ if node.entry.is_folder() => self.may_write(&path::folder(&node.path)),
+                _ => self.may_write(&node.path),
             }
+    }
+
+    /// The cluster tells nothing to a key that may read nothing.
+    pub(crate) fn may_write(&self, name: &str) -> bool {
+        self.rights.is_write_only(name) || (self.rights.reads_in("") && self.writable.covers(name))
     }
 
     pub(crate) fn require_write_right(&self, id: NodeId) -> Result<()> {

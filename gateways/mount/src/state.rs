@@ -20,15 +20,18 @@ use crate::content::open::{Handle, HandleId, Reopening};
 use crate::content::read::MAX_PREFETCHES;
 use crate::content::room::Readings;
 use crate::content::saves::Saves;
+use crate::drops::DropTable;
 use crate::error::errno_of;
 use crate::kernel::pages::Pages;
 use crate::locks::{HeldLease, Table};
 use crate::names::cache::Cache;
+use crate::names::key_watch::KeyWatch;
 use crate::names::list::Listing;
 use crate::names::times::Times;
 use crate::names::top::Tops;
+use crate::names::versions::KnownSnapshots;
 use crate::node::{Node, NodeId, Place, now, plain_folder};
-use crate::{Access, Config};
+use crate::{Access, Config, KeyRights};
 
 pub(crate) struct FileSystem {
     pub(crate) config: Config,
@@ -60,6 +63,10 @@ pub(crate) struct State {
     pub(crate) fenced: BTreeSet<HandleId>,
     pub(crate) is_stopping: bool,
     pub(crate) writable: Writable,
+    pub(crate) rights: KeyRights,
+    pub(crate) key_watch: Option<KeyWatch>,
+    pub(crate) drops: DropTable,
+    pub(crate) snapshots: Option<KnownSnapshots>,
 
     pub(crate) cache: Cache,
     pub(crate) times: Times,
@@ -147,6 +154,10 @@ impl FileSystem {
 
     pub(crate) fn with_node<T>(&self, id: NodeId, look: impl FnOnce(&mut Node) -> T) -> Result<T> {
         self.state().node(id).map(look)
+    }
+
+    pub(crate) fn is_dropped(&self, id: NodeId) -> bool {
+        self.with_node(id, |node| matches!(node.place, Place::Dropped)) == Ok(true)
     }
 
     /// The path of a node, for the log.

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use tokio::task::JoinSet;
 
-use crate::Access;
 use crate::content::reserve::Reserver;
 use crate::content::saves::Finisher;
 use crate::names::find::Freshness;
 use crate::state::FileSystem;
+use crate::{Access, drops};
 
 const INTERVAL: Duration = Duration::from_millis(500);
 /// Leaves ten seconds for the commit, of the thirty that are promised.
@@ -33,6 +33,7 @@ pub(crate) fn start(fs: &Arc<FileSystem>) -> JoinSet<()> {
     tasks.spawn(repeat(fs.clone(), async |fs| Reserver(&fs).return_surplus().await));
     if matches!(fs.config.access, Access::Within(_)) {
         tasks.spawn(repeat(fs.clone(), async |fs| fs.start_idle_commits(SHARE_IDLE_TIME)));
+        tasks.spawn(repeat(fs.clone(), async |fs| drops::forget_unused(&mut fs.state())));
     }
     tasks
 }

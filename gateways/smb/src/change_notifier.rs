@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use gossamer_client::Client;
 use gossamer_client::mount::{Change, Cursor, MountError, Volume};
-use gossamer_mount::spell_for_samba;
+use gossamer_mount::{KeyRights, spell_for_samba};
 use gossamer_proto::share::Shares;
 use tokio::sync::watch;
 use tokio::time::sleep;
@@ -32,7 +32,9 @@ type Notice = (Action, String);
 
 pub(super) struct ChangeNotifier {
     volume: Volume,
-    cursor: Cursor,
+    /// `None` until the person may read something.
+    cursor: Option<Cursor>,
+    rights: watch::Receiver<KeyRights>,
     mount_point: String,
     shares: watch::Receiver<Shares>,
     /// Folders that were told as added.
@@ -46,20 +48,34 @@ impl ChangeNotifier {
         client: &Client,
         account: &str,
         shares: watch::Receiver<Shares>,
+        rights: watch::Receiver<KeyRights>,
     ) -> Result<ChangeNotifier, MountError> {
-        let volume = Volume::open(client, "", 0).await?;
-        let cursor = volume.changes(None).await?.cursor;
+        let volume = Volume::new(client, "", 0);
+        let may_read = rights.borrow().reads_in("");
+        let cursor = if may_read { Some(volume.changes(None).await?.cursor) } else { None };
         let (mount_point, echoes) = (config::mount_point(account), vec![Vec::new(); ECHO_ROUNDS].into());
-        Ok(ChangeNotifier { volume, cursor, mount_point, shares, known_folders: BTreeSet::new(), echoes })
+        Ok(ChangeNotifier {
+            volume,
+            cursor,
+            rights,
+            mount_point,
+            shares,
+            known_folders: BTreeSet::new(),
+            echoes,
+        })
     }
 
     pub(super) async fn follow(mut self) {
         let mut has_warned = false;
         loop {
             sleep(ROUND_INTERVAL).await;
+            if !self.rights.borrow().reads_in("") {
+                self.cursor = None;
+                continue;
+            }
             // The mount reports a cluster that does not answer.
-            let Ok(feed) = Box::pin(self.volume.changes(Some(self.cursor))).await else { continue };
-            self.cursor = feed.cursor;
+            let Ok(feed) = Box::pin(self.volume.changes(self.cursor)).await else { continue };
+            self.cursor = Some(feed.cursor);
             let mut notices = self.echoes.pop_front().unwrap_or_default();
             let mut news = self.describe(feed.changes.unwrap_or_default());
             news.extend(self.find_vanished_folders(&news).await);

@@ -1,10 +1,10 @@
 //! The settings of the private Samba.
 
+use gossamer_mount::VERSIONS_FOLDER;
 use gossamer_proto::share::{Share, Shares};
 
-use super::connect_listener;
 use super::namespace::WORK_DIR;
-use super::settings::PER_SHARE;
+use super::{connect_listener, settings};
 
 pub(super) const PASSWORD_FILE: &str = "smbpasswd";
 pub(super) const NAME_FILE: &str = "names";
@@ -72,9 +72,19 @@ pub fn section(share: &Share) -> String {
     let backups = if share.is_time_machine { TIME_MACHINE } else { "" };
     format!(
         "[{name}]\npath = {files}/{folder}\nread only = {read_only}\nroot preexec = {connect_listener} %u {name} %d\n\
-         root preexec close = yes\n{PER_SHARE}{backups}",
+         root preexec close = yes\n{usual}{versions}{backups}",
+        usual = settings::format_share(&["shadow_copy2"]),
+        versions = format_versions(),
         files = mount_point("%u"),
         folder = folder.as_str(),
         connect_listener = connect_listener::PROGRAM,
+    )
+}
+
+/// The module reads these before `root preexec` has mounted anything, and knows no `%u`. So it is given the folder of all mounts, and
+/// searches upwards from each file (ADR 154).
+fn format_versions() -> String {
+    format!(
+        "shadow:mountpoint = {WORK_DIR}/people\nshadow:snapdir = {VERSIONS_FOLDER}\nshadow:snapdirseverywhere = yes\n"
     )
 }

@@ -5,6 +5,7 @@
 //! - [`namespace`]: the files that only the service and its children see; [`smbd`]: Samba's process; [`config`]: its settings
 //! - [`user_mounts`]: follows the passwords; [`accounts`]: what Samba knows of them
 //! - [`connect_listener`]: Samba asks before each connection to a share; [`mount_supervisor`]: answers for one person; [`mount`]: that person's files
+//! - [`rights`]: what a person may do, which their mount has to be told
 //! - [`change_notifier`]: what open windows have to hear; [`notifyd`]: how they hear it
 //! - [`liveness`]: notices a Samba or a mount that hangs
 //! - [`settings`], [`parameters`]: write and read Samba's settings, also for a share of one machine
@@ -24,12 +25,13 @@ mod mount_supervisor;
 pub mod namespace;
 mod notifyd;
 pub mod parameters;
+mod rights;
 pub mod settings;
 pub mod smbd;
 mod user_mounts;
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use gossamer_client::mount::SessionId;
@@ -76,6 +78,8 @@ impl Error {
 pub trait Host {
     /// The addresses of the queue servers, for the mounts.
     fn queues(&self) -> &[String];
+    /// Where the mounts keep their copies of dropped files. It should be as well protected as the store.
+    fn spool_dir(&self) -> &Path;
     /// Creates a client for these queue servers.
     fn connect(&self, trust: Trust) -> Result<Client, ConnectError>;
     /// Reads the token that the machine stores at present.

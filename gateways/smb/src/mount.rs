@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use gossamer_client::ConnectError;
 use gossamer_client::mount::MountError;
+use gossamer_mount::{KeyRights, Reception, RightsSender};
 use gossamer_supervisor as supervisor;
 use rustix::mount::{UnmountFlags, unmount};
 use rustix::process::Signal;
@@ -26,6 +27,8 @@ use super::{ServingContext, config};
 
 /// How long a mount may take to store the rest. A successor may be waiting.
 const STOP_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long a mount may take to accept new rights. Its liveness is judged with the same patience.
+const RIGHTS_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Why a person has no mount.
 #[derive(Debug, thiserror::Error)]
@@ -37,6 +40,8 @@ pub(super) enum MountFailure {
     Ended(String),
     #[error("the mount has stopped answering")]
     Hung,
+    #[error("the rights have changed while the mount was starting")]
+    RightsChanged,
     #[error(transparent)]
     Connect(#[from] ConnectError),
     #[error(transparent)]
@@ -46,6 +51,7 @@ pub(super) enum MountFailure {
 pub(super) struct PersonalMount {
     process: Child,
     at: PathBuf,
+    rights: RightsSender,
     /// Passes on the log, and returns its last line.
     log: AbortOnDropHandle<String>,
 }
@@ -60,10 +66,13 @@ impl PersonalMount {
         command.arg(format!("--owner={0}:{0}", account.uid));
         command.args(term.service.host.queues().iter().map(|queue| format!("--queue={queue}")));
         command.env("GOSSAMER_TOKEN", account.password.key.to_string()).env("XDG_CACHE_HOME", WORK_DIR);
-        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
+        command.env("TMPDIR", term.service.host.spool_dir());
+        let (rights, socket) =
+            RightsSender::open().map_err(|error| MountFailure::NotStarted(at.clone(), error))?;
+        command.stdin(socket).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
         let mut process = command.spawn().map_err(|error| MountFailure::NotStarted(at.clone(), error))?;
         let log = pass_on_log(process.stderr.take(), account.password.name.clone(), term.service.log);
-        Ok(PersonalMount { process, at, log: AbortOnDropHandle::new(tokio::spawn(log)) })
+        Ok(PersonalMount { process, at, rights, log: AbortOnDropHandle::new(tokio::spawn(log)) })
     }
 
     /// The mount prints its JSON when it is ready, and gives up by itself if the cluster does not answer.
@@ -74,6 +83,17 @@ impl PersonalMount {
             return Ok(());
         }
         Err(self.ended().await)
+    }
+
+    /// Waits for the answer of the mount.
+    pub(super) async fn send_rights(&mut self, rights: &KeyRights) -> Result<Reception, MountFailure> {
+        let sending = async {
+            match self.rights.send(rights).await {
+                Ok(reception) => Ok(reception),
+                Err(_) => Err(self.ended().await),
+            }
+        };
+        timeout(RIGHTS_TIMEOUT, sending).await.unwrap_or(Err(MountFailure::Hung))
     }
 
     /// Waits for the end of the process. This may be dropped, but not called again once it has returned.

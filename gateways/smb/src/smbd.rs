@@ -27,7 +27,7 @@ const TOOL_TIMEOUT: Duration = Duration::from_secs(20);
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long killed processes may take to go.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(3);
-const MODULES: [&str; 4] = ["catia", "fileid", "fruit", "streams_xattr"];
+const MODULES: [&str; 5] = ["catia", "fileid", "fruit", "shadow_copy2", "streams_xattr"];
 
 pub(super) struct Smbd<'a> {
     service: &'a Service,

@@ -91,6 +91,7 @@ async fn serve(common: &Common, args: &args::Mount, shutdown: &CancellationToken
         () = shutdown.cancelled() => Ok(()),
         ended = program.ended() => ended,
         () = supervision::relay_failing(args, &mount) => Ok(()),
+        never = mount.follow_rights(std::io::stdin()), if args.within.is_some() => never,
     };
     // The lease is renewed meanwhile, so the containers can have the time that their Compose file gives them.
     let patience =
@@ -117,16 +118,28 @@ async fn start(
     shutdown: &CancellationToken,
 ) -> Result<Option<Mount>, Failure> {
     let prepared = shutdown.run_until_cancelled(Box::pin(prepare(common, args))).await;
-    let Some((client, config, point)) = prepared.transpose()? else { return Ok(None) };
+    let Some(Prepared { client, config, point, key }) = prepared.transpose()? else { return Ok(None) };
     let progress = WaitReporter::new(common.quiet);
     match Mount::start(client, config, point, &progress, shutdown.cancelled()).await {
         Err(gossamer_mount::Error::Stopped) => Ok(None),
-        started => Ok(Some(started?)),
+        started => {
+            let mount = started?;
+            key.into_iter().for_each(|key| mount.watch_key(key));
+            Ok(Some(mount))
+        }
     }
 }
 
+struct Prepared {
+    client: Client,
+    config: Config,
+    point: MountPoint,
+    /// The name of a key that may ask for its own rights. The token has no name, and an SMB password may not.
+    key: Option<String>,
+}
+
 /// Makes all checks that need no session.
-async fn prepare(common: &Common, args: &args::Mount) -> Result<(Client, Config, MountPoint), Failure> {
+async fn prepare(common: &Common, args: &args::Mount) -> Result<Prepared, Failure> {
     let config = config(common, args).await?;
     let point = MountPoint::check(&args.at)?;
     // A standby would otherwise notice a misspelt program only when it is needed.
@@ -137,7 +150,9 @@ async fn prepare(common: &Common, args: &args::Mount) -> Result<(Client, Config,
     }
     let client = client_of(&Common { timeout: PATIENCE, ..common.clone() }, queues, trust.clone())?;
     whereabouts::remember(common, &client, &trust).await;
-    Ok((client, config, point))
+    let token = trust.token().filter(|_| args.within.is_none());
+    let key = token.and_then(|token| token.client().map(str::to_owned));
+    Ok(Prepared { client, config, point, key })
 }
 
 /// Fails unless the cluster lets this client mount the folder, and no stranger has the name or an address.

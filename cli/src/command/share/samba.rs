@@ -9,7 +9,7 @@ use std::io::{self, IsTerminal};
 use std::path::Path;
 use std::process::Stdio;
 
-use gossamer_smb::settings::PER_SHARE;
+use gossamer_smb::settings;
 use gossamer_world::small_file::Access;
 use tokio::process::Command;
 
@@ -30,8 +30,9 @@ const ONE_DEVICE: &str = "fileid:algorithm = fsid\n";
 pub(super) fn section(name: &str, at: &Path, share: &Share) -> String {
     let (at, users, owner) = (at.display(), share.user.join(" "), &share.user[0]);
     let read_only = if share.read_only { "yes" } else { "no" };
+    let usual = settings::format_share(&[]);
     format!(
-        "[{name}]\npath = {at}\nvalid users = {users}\nforce user = {owner}\nread only = {read_only}\n{PER_SHARE}{ONE_DEVICE}"
+        "[{name}]\npath = {at}\nvalid users = {users}\nforce user = {owner}\nread only = {read_only}\n{usual}{ONE_DEVICE}"
     )
 }
 

@@ -32,6 +32,10 @@ impl Host for ThisHost {
         &self.common.queue
     }
 
+    fn spool_dir(&self) -> &Path {
+        &self.dir
+    }
+
     fn connect(&self, trust: Trust) -> Result<Client, ConnectError> {
         Client::new(Config { trust, ..client_config(&self.common, self.common.queue.clone()) })
     }

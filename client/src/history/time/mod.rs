@@ -78,6 +78,11 @@ pub fn shown(unix_ms: u64, zone: &TimeZone) -> String {
     of_ms(unix_ms).to_zoned_datetime(zone.clone()).strftime("%a %F %T %:z").to_string()
 }
 
+/// Formats a time in UTC, by a pattern of `strftime`.
+pub fn format_utc(unix_ms: u64, pattern: &str) -> String {
+    of_ms(unix_ms).strftime(pattern).to_string()
+}
+
 fn of_ms(unix_ms: u64) -> Timestamp {
     i64::try_from(unix_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok()).unwrap_or(Timestamp::MAX)
 }

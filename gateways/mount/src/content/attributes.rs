@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use gossamer_client::mount::{Device, File, Metadata, XATTR_BYTES};
+use gossamer_client::mount::{Device, File, Metadata, XATTR_BYTES, Xattrs};
 use gossamer_client::{Bytes, Modified};
 use gossamer_proto::mount::{DEVICE_TYPES, TYPE_BITS};
 use gossamer_proto::v1::FolderTiming;
@@ -13,6 +13,7 @@ use super::draft::AccessTime;
 use super::open::HandleId;
 use super::reserve::{Change, Reserver};
 use super::write::{Position, check_size};
+use crate::drops::content::DropContent;
 use crate::error::errno_of;
 use crate::names::find::{Detail, Freshness};
 use crate::names::path;
@@ -110,6 +111,14 @@ impl FileSystem {
             ));
         }
         update.size.map_or(Ok(()), check_size)?;
+        if self.is_dropped(id) {
+            return Box::pin(DropContent { fs: self, id }.update(update)).await;
+        }
+        let name = self.with_node(id, |node| node.entry.is_folder().then(|| path::folder(&node.path)))?;
+        if name.is_some_and(|name| self.state().rights.is_write_only(&name)) {
+            // The record of a drop folder may be somebody else's. Samba sets attributes on each folder that it makes.
+            return self.attributes(&self.state(), id);
+        }
         // Emptying a file has to work in a full cluster, and leaves nothing of its appends.
         if let Some(size @ 1..) = update.size {
             self.prepare_hole(id, size).await?;
@@ -218,7 +227,11 @@ impl XattrUpdate {
         if node.entry.is_folder() && node.file.is_none() {
             return Err(refuse(&node.path, "this folder cannot have extended attributes", Errno::OPNOTSUPP));
         }
-        let mut others = node.xattrs(None);
+        self.check_among(node.xattrs(None), &node.path)
+    }
+
+    /// The same, given the attributes that the file at a path has.
+    pub(crate) fn check_among(&self, mut others: Xattrs, path: &str) -> Result<()> {
         match others.remove(&self.name) {
             Some(_) if self.flags.contains(XattrFlags::CREATE) => return Err(Errno::EXIST),
             None if self.flags.contains(XattrFlags::REPLACE) => return Err(Errno::NODATA),
@@ -231,7 +244,7 @@ impl XattrUpdate {
                 "with {:?}, its streams and extended attributes would take {bytes} bytes; at most {XATTR_BYTES} are allowed",
                 self.name
             );
-            return Err(refuse(&node.path, why, Errno::NOSPC));
+            return Err(refuse(path, why, Errno::NOSPC));
         }
         Ok(())
     }

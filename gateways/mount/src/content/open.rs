@@ -12,6 +12,8 @@ use tokio::time::Instant;
 use super::closer::ClosingThread;
 use super::read::ReadAhead;
 use super::saves::Finisher;
+use crate::Access;
+use crate::drops::content::DropContent;
 use crate::locks::LockOwner;
 use crate::names::find::{CACHE_TIME, Detail, Freshness};
 use crate::names::path;
@@ -34,7 +36,7 @@ pub(crate) struct Handle {
     /// Whether it counts among the writers of its node.
     awaits_close: bool,
     /// The thread that has opened it.
-    opener: u32,
+    pub(crate) opener: u32,
     pub(super) has_written: bool,
     /// The losses of its node before it was opened.
     losses: u64,
@@ -57,6 +59,10 @@ impl Reopening {
 
 impl FileSystem {
     pub(crate) async fn open(&self, id: NodeId, purpose: Purpose, thread: u32) -> Result<HandleId> {
+        // Windows opens a previous version for writing when it restores it, and only reads.
+        let is_version = self.with_node(id, |node| matches!(node.place, Place::Past(1.., _)))?;
+        let is_of_share = matches!(self.config.access, Access::Within(_));
+        let purpose = if is_version && is_of_share { Purpose::Read } else { purpose };
         if purpose == Purpose::Write {
             self.state().admit(id)?;
         }
@@ -88,6 +94,9 @@ impl FileSystem {
 
     pub(crate) async fn sync(self: &Arc<Self>, handle: HandleId) -> Result<()> {
         let id = self.state().check(handle)?;
+        if self.is_dropped(id) {
+            return self.flush_dropped(id).await;
+        }
         self.state().saves.note_sync(id);
         let (committed, settled) = tokio::join!(self.commit(id), self.settle());
         Finisher(self).start();
@@ -104,6 +113,11 @@ impl FileSystem {
         let closer = self.state().find_closer(handle, thread);
         let (id, purpose) = self.state().note_close(handle)?;
         self.unlock_all(id, |lock| lock.owner == owner);
+        // A file may also have been created for reading.
+        if self.is_dropped(id) && (purpose == Purpose::Write || self.with_node(id, |node| node.writers)? == 0)
+        {
+            return self.flush_dropped(id).await;
+        }
         if purpose == Purpose::Read {
             return Ok(());
         }
@@ -123,6 +137,10 @@ impl FileSystem {
             state.unreported.remove(&id);
         }
         committed.and(checked).map(drop)
+    }
+
+    async fn flush_dropped(self: &Arc<Self>, id: NodeId) -> Result<()> {
+        self.detach(async move |fs| DropContent { fs: &fs, id }.flush().await).result().await
     }
 
     /// Ends an open file. No program waits for this.

@@ -10,6 +10,7 @@ use tokio::time::Instant;
 
 use super::open::HandleId;
 use crate::Access;
+use crate::drops::content::DropContent;
 use crate::error::errno_of;
 use crate::names::find::{Detail, Freshness};
 use crate::names::path;
@@ -46,6 +47,9 @@ impl FileSystem {
     pub(crate) async fn read(&self, id: NodeId, handle: HandleId, range: Range<u64>) -> Result<Bytes> {
         if self.state().fenced.contains(&handle) {
             return Err(Errno::IO);
+        }
+        if self.is_dropped(id) {
+            return Box::pin(DropContent { fs: self, id }.read(handle, range)).await;
         }
         loop {
             let (layers, version) =

@@ -11,6 +11,7 @@ use rustix::io::{Errno, Result};
 
 use super::open::HandleId;
 use super::reserve::{Change, Reserver};
+use crate::drops::content::DropContent;
 use crate::node::NodeId;
 use crate::state::FileSystem;
 
@@ -36,6 +37,10 @@ impl FileSystem {
         position: Position,
         data: Bytes,
     ) -> Result<()> {
+        let id = self.state().check(handle)?;
+        if self.is_dropped(id) {
+            return Box::pin(DropContent { fs: self, id }.write(handle, position, data)).await;
+        }
         let change = Change::Write(position, data.len() as u64);
         let id = self.write_to_draft(handle, position, data, change).await?;
         let is_at_risk =
@@ -98,6 +103,9 @@ impl FileSystem {
     pub(crate) async fn extend(self: &Arc<Self>, handle: HandleId, size: u64) -> Result<()> {
         check_size(size)?;
         let id = self.state().check(handle)?;
+        if self.is_dropped(id) {
+            return Box::pin(DropContent { fs: self, id }.extend(size)).await;
+        }
         self.prepare_hole(id, size).await?;
         self.keep_appends_apart(id, Position::At(size)).await?;
         let (_turn, hold) = Reserver(self).prepare_change(id, Change::Allocate(size)).await?;

@@ -50,6 +50,7 @@ impl XattrReader<'_> {
         let node = state.nodes.get(&id).filter(|node| !path::is_top(&node.path))?;
         let volume = match &node.place {
             Place::Past(_, volume) => &**volume,
+            Place::Dropped => return state.drops.find_xattrs(id),
             Place::Stored => {
                 let known = state.cache.get(&node.path)??;
                 (known.entry.version == node.entry.version && node.is(&known.entry))

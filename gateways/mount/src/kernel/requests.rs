@@ -149,7 +149,10 @@ impl AsyncFilesystem for Requests {
     ) -> Result<(EntryResponse, OpenResponse)> {
         let new = new(FileType::RegularFile, mode, owner);
         match self.wait(cx, self.0.create(name(cx, parent, part), new, purpose(flags), cx.pid())).await {
-            Ok((made, handle)) => Ok((entry(cx, made), opened(handle, FopenFlags::empty()))),
+            Ok((made, handle)) => {
+                let opened = self.describe_open(made.id, handle, FopenFlags::empty());
+                Ok((entry(cx, made), opened))
+            }
             // Another client was quicker. This makes the kernel start over, and check the mode of that file.
             Err(Errno::EEXIST) if !has(flags, OFlags::EXCL) => Err(Errno::ESTALE),
             Err(errno) => Err(errno),
@@ -199,10 +202,10 @@ impl AsyncFilesystem for Requests {
         let id = NodeId(ino.0);
         let handle = self.wait(cx, self.0.open(id, purpose(flags), cx.pid())).await?;
         if self.0.with_node(id, |node| node.has_old_pages) == Ok(false) {
-            return Ok(opened(handle, FopenFlags::FOPEN_KEEP_CACHE));
+            return Ok(self.describe_open(id, handle, FopenFlags::FOPEN_KEEP_CACHE));
         }
         self.0.pages.invalidate_attributes(id);
-        Ok(opened(handle, FopenFlags::empty()))
+        Ok(self.describe_open(id, handle, FopenFlags::empty()))
     }
 
     async fn read(
@@ -440,6 +443,11 @@ impl AsyncFilesystem for Requests {
 }
 
 impl Requests {
+    /// The kernel keeps no pages of a dropped file, because it would show them to every process.
+    fn describe_open(&self, id: NodeId, handle: HandleId, flags: FopenFlags) -> OpenResponse {
+        opened(handle, if self.0.is_dropped(id) { FopenFlags::FOPEN_DIRECT_IO } else { flags })
+    }
+
     /// Sees to it that a client of Samba learns of a failed `fsync`. Samba repeats one that was interrupted.
     fn fail_flush(&self, cx: &Context, ino: INodeNo, errno: Errno) {
         if errno != Errno::EINTR && Caller::new(cx.pid()).end_if_it_loses_errors() {

@@ -11,7 +11,7 @@ use gossamer_client::mount::{Inode, Lease, MountError, Session};
 use rustix::io::Result;
 use tokio::time::Instant;
 
-use crate::node::{NodeId, Place};
+use crate::node::NodeId;
 use crate::state::FileSystem;
 
 pub(crate) const LEASE_POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -56,9 +56,7 @@ pub(super) enum Cover {
 impl FileSystem {
     /// `None` if another mount has the lease.
     pub(super) async fn cover(self: &Arc<Self>, id: NodeId) -> Result<Option<Cover>> {
-        if self.state().session.is_none()
-            || self.with_node(id, |node| matches!(node.place, Place::Past(..)))?
-        {
+        if self.state().session.is_none() || self.with_node(id, |node| node.place.is_private())? {
             return Ok(Some(Cover::Local));
         }
         loop {

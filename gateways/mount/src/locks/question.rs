@@ -10,7 +10,7 @@ use gossamer_proto::v1::ByteLock;
 use rustix::io::Result;
 
 use super::{Lock, LockOwner, Sharing};
-use crate::node::{NodeId, Place};
+use crate::node::NodeId;
 use crate::state::{FileSystem, State};
 
 /// A process asks about a lock on a file.
@@ -30,7 +30,7 @@ impl Question {
             let has_lease = fs.is_exclusive() || state.leases.contains_key(&self.id);
             let session = state.session.clone().filter(|session| !(has_lease && session.is_confirmed()));
             let node = state.node(self.id)?;
-            let Some(session) = session.filter(|_| !matches!(node.place, Place::Past(..))) else {
+            let Some(session) = session.filter(|_| !node.place.is_private()) else {
                 return Ok(None);
             };
             (session, Lease::File { name: node.path.clone(), inode: node.entry.metadata.inode })

@@ -12,11 +12,13 @@ use tokio::time::Instant;
 
 use super::find::{Detail, Freshness};
 use super::hard_links::{Aliases, find_aliased};
+use super::versions::Versions;
 use super::{path, snapshots};
 use crate::Owner;
 use crate::content::attributes::{Attributes, Update};
 use crate::content::open::{HandleId, Purpose};
 use crate::content::reserve::Reserver;
+use crate::drops::names::DropNames;
 use crate::node::{NodeId, Place, now};
 use crate::refusal::refuse;
 use crate::state::{FileSystem, State, Turn};
@@ -46,8 +48,13 @@ pub(crate) struct New {
 impl FileSystem {
     pub(crate) async fn make(self: &Arc<Self>, name: Name, new: New) -> Result<Attributes> {
         let marks = if new.kind.is_file() { Marks::of_new(SaveState::Finished) } else { Marks::default() };
-        let (file, _paths) =
-            self.in_folder(name.parent, || self.store_new(name.clone(), new.clone(), marks)).await?;
+        let (file, _paths) = match DropNames(self).find_name(&name, new.kind) {
+            Some(full) => {
+                self.admit_name(&name)?;
+                (DropNames(self).make_folder(&full).await?, self.paths.clone().read_owned().await)
+            }
+            None => self.in_folder(name.parent, || self.store_new(name.clone(), new.clone(), marks)).await?,
+        };
         let id = self.identify(file.entry()).await?;
         let mut state = self.state();
         state.enter(id, file.entry(), Place::Stored);
@@ -62,6 +69,11 @@ impl FileSystem {
         purpose: Purpose,
         thread: u32,
     ) -> Result<(Attributes, HandleId)> {
+        if let Some(full) = DropNames(self).find_name(&name, new.kind) {
+            self.admit_name(&name)?;
+            let entry = Entry { name: full, size: 0, version: 0, metadata: self.inherit(&name, &new)? };
+            return DropNames(self).create(entry, purpose, thread).await;
+        }
         let will_write = purpose == Purpose::Write;
         let marks = Marks::of_new(if will_write { SaveState::Unfinished } else { SaveState::Finished });
         let (id, stored) = if self.is_exclusive() && !self.is_at_risk(name.parent).await {
@@ -180,6 +192,9 @@ impl FileSystem {
 
     pub(crate) async fn remove(self: &Arc<Self>, name: Name, kind: FileType) -> Result<()> {
         let evictions = self.admit_name(&name)?;
+        if let Some(full) = DropNames(self).find_name(&name, kind) {
+            return self.detach(async move |fs| DropNames(&fs).remove(&full).await).result().await;
+        }
         match self.settle().await {
             // Removing a file is the way to make space for new ones that wait for it.
             Err(Errno::NOSPC) if self.has_reservations() && !kind.is_dir() => {}
@@ -206,6 +221,9 @@ impl FileSystem {
 
     pub(crate) async fn rename(self: &Arc<Self>, from: Name, to: Name, replace: Replace) -> Result<()> {
         let evictions = self.admit_name(&from).and_then(|_| self.admit_name(&to))?;
+        if let Some((from, to)) = DropNames(self).find_move(&from, &to)? {
+            return self.detach(async move |fs| DropNames(&fs).rename(&from, &to).await).result().await;
+        }
         self.settle().await?;
         let moving = self.detach(async move |fs| {
             fs.in_folder(to.parent, || fs.move_node(evictions, &from, &to, replace)).await
@@ -252,8 +270,8 @@ impl FileSystem {
     }
 
     pub(super) fn admit_name(&self, name: &Name) -> Result<u64> {
-        if snapshots::is_entrance(name.parent, &name.part) {
-            let path = self.config.folder.clone() + &name.part;
+        if snapshots::is_entrance(name.parent, &name.part) || Versions(self).is_reserved(&name.part) {
+            let path = path::folder(&self.path_of(name.parent)) + &name.part;
             Err(refuse(&path, "at the top of a mount, this name shows the snapshots", Errno::ROFS))
         } else {
             self.state().admit(name.parent)
@@ -261,7 +279,7 @@ impl FileSystem {
     }
 
     /// The name in the store.
-    pub(super) fn full(&self, name: &Name, kind: FileType) -> Result<String> {
+    pub(crate) fn full(&self, name: &Name, kind: FileType) -> Result<String> {
         if kind.is_dir() {
             return Ok(path::folder(&self.child(name.parent, &name.part)?));
         }

@@ -10,12 +10,14 @@ use tokio::time::Instant;
 use super::cache::Known;
 use super::covered::{self, CoveredFiles};
 use super::hard_links::{Aliases, LinkNotes};
+use super::key_watch::KeyWatch;
 use super::list::Listing;
 use super::moved::Missing;
 use super::path;
 use super::top::Tops;
 use crate::caller::Caller;
 use crate::content::attributes::Attributes;
+use crate::drops::names::DropNames;
 use crate::error::errno_of;
 use crate::node::{NodeId, Place};
 use crate::state::{FileSystem, StablePaths, State};
@@ -43,6 +45,9 @@ pub(crate) enum Detail {
 impl FileSystem {
     /// Fetches the changes that the cache lacks.
     pub(crate) async fn pull(&self) -> Result<()> {
+        if !self.may_look_up() {
+            return Ok(());
+        }
         let (since, asked) = (self.state().cache.cursor(), Instant::now());
         let (_, feed, links) = Box::pin(self.volume.lookup_with_links("", since))
             .await
@@ -53,10 +58,23 @@ impl FileSystem {
         Ok(())
     }
 
+    /// Forgets all names after a change of rights. Late answers to the former rights are older than this pull, so the cache refuses them.
+    pub(crate) async fn drop_cache(&self) -> Result<()> {
+        let pulled = self.pull().await;
+        self.state().cache.clear();
+        pulled
+    }
+
+    /// The cluster denies all lookups to a key that may read nothing.
+    fn may_look_up(&self) -> bool {
+        self.state().rights.reads_in(&self.config.folder)
+    }
+
     pub(crate) async fn validate(&self, freshness: Freshness) -> Result<()> {
         if self.is_exclusive() {
             self.session().await?.confirmed().await.map_err(errno_of(&self.config.folder))?;
         }
+        Box::pin(KeyWatch::check(self)).await?;
         let is_recent = self.state().is_recent();
         if is_recent && (freshness == Freshness::Recent || self.is_exclusive()) {
             Ok(())
@@ -90,6 +108,9 @@ impl FileSystem {
 
     /// Asks the cluster for a path, and for the changes that the cache lacks.
     pub(super) async fn ask(&self, path: &str) -> Result<Option<Known>> {
+        if !self.may_look_up() {
+            return Ok(None);
+        }
         let (since, asked) = (self.state().cache.cursor(), Instant::now());
         let (file, feed, links) =
             Box::pin(self.volume.lookup_with_links(path, since)).await.map_err(errno_of(path))?;
@@ -117,15 +138,18 @@ impl FileSystem {
         if let Some(attributes) = self.lookup_delayed(&path) {
             return Ok(attributes);
         }
+        if let Some(dropped) = DropNames(self).find_file(&path) {
+            return self.enter_unnamed(dropped);
+        }
         let detail = if self.state().reopening.contains_key(&thread) { Detail::File } else { Detail::Entry };
         let is_listed = self.is_part_of_listing(parent, thread);
         let found =
             self.find(&path, if is_listed { Freshness::Recent } else { Freshness::Current }, detail).await?;
         self.refresh_in(&paths, parent, Freshness::Recent, Detail::Entry).await?;
 
-        let Some(Known { entry, file }) = found else {
+        let Some(Known { entry, file }) = found.or_else(|| DropNames(self).find_folder(&path)) else {
             return match Box::pin(CoveredFiles(&self.volume).find(&path)).await? {
-                Some(covered) => self.enter_read_only(covered),
+                Some(covered) => self.enter_unnamed(covered),
                 // The kernel looks up every name before it makes it.
                 None => path::check_new(&path).and(Err(Errno::NOENT)),
             };
@@ -157,7 +181,7 @@ impl FileSystem {
         self.attributes(&state, id).ok()
     }
 
-    pub(super) fn child(&self, parent: NodeId, part: &str) -> Result<String> {
+    pub(crate) fn child(&self, parent: NodeId, part: &str) -> Result<String> {
         self.with_node(parent, |node| path::join(&node.path, covered::find_stored_part(parent, part)))?
     }
 
@@ -206,6 +230,12 @@ impl FileSystem {
             if found.is_none() && id != NodeId::ROOT && self.with_node(id, |node| node.is_implied())? {
                 // It stays as an empty folder for the programs that are in it.
                 return File::implied_folder(&path::folder(&path)).map(Some).map_err(errno_of(&path));
+            }
+            if found.is_none()
+                && self.with_node(id, |node| node.entry.is_folder())?
+                && let Some(unreadable) = DropNames(self).find_folder(&path)
+            {
+                return Ok(unreadable.file);
             }
             if let Some(known) = found.filter(|known| self.state().update(id, known)) {
                 return Ok(known.file);

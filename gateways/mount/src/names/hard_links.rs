@@ -15,7 +15,7 @@ use super::change::Name;
 use super::find::{Detail, Freshness};
 use crate::content::attributes::Attributes;
 use crate::error::errno_of;
-use crate::node::{NodeId, Place};
+use crate::node::NodeId;
 use crate::refusal::refuse;
 use crate::state::{FileSystem, StablePaths, State};
 
@@ -26,7 +26,7 @@ impl Linker<'_> {
     /// `link`. Like a rename, it first stores what was written, so that the new name never has less.
     pub(crate) async fn link(&self, id: NodeId, to: Name) -> Result<Attributes> {
         let evictions = self.0.admit_name(&to)?;
-        if self.0.with_node(id, |node| matches!(node.place, Place::Past(..)))? {
+        if self.0.with_node(id, |node| node.place.is_private())? {
             return Err(Errno::XDEV);
         }
         let linking = self.0.detach(async move |fs| {

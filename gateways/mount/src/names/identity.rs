@@ -52,7 +52,7 @@ impl FileSystem {
 }
 
 impl State {
-    pub(super) fn node_of(&self, entry: &Entry) -> Option<NodeId> {
+    pub(crate) fn node_of(&self, entry: &Entry) -> Option<NodeId> {
         let id = *self.by_path.get(path::of(&entry.name))?;
         self.nodes.get(&id)?.is(entry).then_some(id)
     }
@@ -94,7 +94,7 @@ impl State {
 
     /// Notes the path that a node had at a version. A late answer neither takes a file back to a former path, nor takes the path from the
     /// file that has replaced it.
-    pub(super) fn name(&mut self, id: NodeId, path: &str, version: u64) {
+    pub(crate) fn name(&mut self, id: NodeId, path: &str, version: u64) {
         let is_file = self.nodes.get(&id).is_some_and(|node| !node.entry.is_folder());
         let is_newer = |node: &Node| is_file && !node.entry.is_folder() && node.named > version;
         if self.nodes.get(&id).is_some_and(|node| is_newer(node)) {

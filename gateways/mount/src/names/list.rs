@@ -10,8 +10,10 @@ use super::covered::{self, CoveredFiles};
 use super::find::{Detail, Freshness};
 use super::hard_links::LinkNotes;
 use super::path;
+use super::versions::Versions;
 use crate::content::open::HandleId;
 use crate::content::xattrs::XattrReader;
+use crate::drops::names::DropNames;
 use crate::error::errno_of;
 use crate::node::{NodeId, Place, plain_folder};
 use crate::state::{FileSystem, StablePaths};
@@ -28,7 +30,7 @@ pub(crate) struct Child {
 }
 
 impl Child {
-    pub(super) fn new(id: NodeId, entry: Entry, place: Place) -> Child {
+    pub(crate) fn new(id: NodeId, entry: Entry, place: Place) -> Child {
         Child { part: path::split(path::of(&entry.name)).1.to_owned(), id, entry, place }
     }
 
@@ -58,7 +60,14 @@ impl FileSystem {
         };
         let (place, path) = self.with_node(id, |node| (node.place.clone(), node.path.clone()))?;
         let mut children = match place {
-            Place::Stored => self.list(id, freshness).await?,
+            Place::Stored => {
+                let is_readable = self.state().rights.reads_in(&path::folder(&path));
+                let mut children = if is_readable { self.list(id, freshness).await? } else { Vec::new() };
+                DropNames(self).extend_listing(&path, &mut children);
+                children
+            }
+            Place::Versions => Versions(self).list_times(Freshness::Current).await?,
+            Place::Second(second) => Box::pin(Versions(self).list(second, &path)).await?,
             Place::Snapshots => self.list_snapshots().await?,
             Place::Past(number, volume) => self.list_past(number, &volume, &path).await?,
             _ => return Err(Errno::NOENT),
@@ -138,11 +147,15 @@ impl FileSystem {
     }
 
     async fn revisit(&self, paths: &StablePaths<'_>, parent: NodeId, child: &Child) -> Result<Option<Child>> {
+        if matches!(child.place, Place::Dropped) {
+            return Ok(DropNames(self).find_file(&child.entry.name));
+        }
         if child.is_dot() || !matches!(child.place, Place::Stored) {
             return Ok(Some(child.clone()));
         }
-        let found = self.find(&self.child(parent, &child.part)?, Freshness::Recent, Detail::Entry).await?;
-        let Some(known) = found else { return Ok(None) };
+        let path = self.child(parent, &child.part)?;
+        let found = self.find(&path, Freshness::Recent, Detail::Entry).await?;
+        let Some(known) = found.or_else(|| DropNames(self).find_folder(&path)) else { return Ok(None) };
         let id = self.identify_found(paths, &known.entry).await?;
         self.refresh_if_open(paths, id).await;
         Ok(Some(Child { part: child.part.clone(), id, entry: known.entry, place: Place::Stored }))

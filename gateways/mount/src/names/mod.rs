@@ -1,7 +1,8 @@
 //! Names: [`find`] and [`list`] read them through the [`cache`], [`change`] makes, removes and renames them, and [`identity`] ties them to
-//! nodes. [`snapshots`] has those of the past, and [`spelling`] escapes those that the store forbids.
+//! nodes. [`snapshots`] has those of the past, [`versions`] the same for Samba, and [`spelling`] escapes those that the store forbids.
 //! [`times`] chooses the time of a folder, and [`top`] has the metadata of buckets. [`moved`] follows large folders.
 //! [`hard_links`] gives a file several names, and the [`link_table`] knows them. [`covered`] shows names whose place is taken.
+//! [`key_watch`] drops the cache when rights change.
 
 pub(crate) mod cache;
 pub(crate) mod change;
@@ -9,6 +10,7 @@ mod covered;
 pub(crate) mod find;
 pub(crate) mod hard_links;
 mod identity;
+pub(crate) mod key_watch;
 mod link_table;
 pub(crate) mod list;
 mod moved;
@@ -17,3 +19,4 @@ mod snapshots;
 pub mod spelling;
 pub(crate) mod times;
 pub(crate) mod top;
+pub(crate) mod versions;

@@ -11,6 +11,7 @@ use rustix::io::{Errno, Result};
 use super::covered::CoveredFiles;
 use super::list::Child;
 use super::path;
+use super::versions::Versions;
 use crate::content::attributes::Attributes;
 use crate::error::errno_of;
 use crate::node::{NodeId, Place, plain_folder};
@@ -28,25 +29,36 @@ impl FileSystem {
         let child = match self.with_node(parent, |node| node.place.clone())? {
             Place::Snapshots => self.list_snapshots().await?.into_iter().find(|child| child.part == part),
             Place::Past(number, volume) => {
-                let path = self.child(parent, part)?;
-                let (file, _) = Box::pin(volume.lookup(&path, None)).await.map_err(errno_of(&path))?;
-                match file {
-                    Some(file) => {
-                        Some(child(number, &volume, self.protect_bucket(file.entry().clone()).await?))
-                    }
-                    None => CoveredFiles(&volume).find(&path).await?,
-                }
+                self.find_past(number, &volume, &self.child(parent, part)?).await?
+            }
+            Place::Versions => Versions(self).find_time(part).await?,
+            Place::Second(second) => Versions(self).find(second, &self.child(parent, part)?).await?,
+            _ if Versions(self).is_reserved(part) => {
+                (parent == NodeId::ROOT).then(Versions::describe_entrance)
             }
             _ if is_entrance(parent, part) => {
                 Some(Child::new(NodeId::derived(NAME), plain_folder(NAME), Place::Snapshots))
             }
             _ => return Ok(None),
         };
-        self.enter_read_only(child.ok_or(Errno::NOENT)?).map(Some)
+        self.enter_unnamed(child.ok_or(Errno::NOENT)?).map(Some)
+    }
+
+    pub(super) async fn find_past(
+        &self,
+        number: u64,
+        volume: &Arc<Volume>,
+        path: &str,
+    ) -> Result<Option<Child>> {
+        let (file, _) = Box::pin(volume.lookup(path, None)).await.map_err(errno_of(path))?;
+        match file {
+            Some(file) => Ok(Some(child(number, volume, self.protect_bucket(file.entry().clone()).await?))),
+            None => CoveredFiles(volume).find(path).await,
+        }
     }
 
     /// Gives the kernel a node that has no path in the present.
-    pub(super) fn enter_read_only(&self, Child { id, entry, place, .. }: Child) -> Result<Attributes> {
+    pub(super) fn enter_unnamed(&self, Child { id, entry, place, .. }: Child) -> Result<Attributes> {
         let mut state = self.state();
         state.enter(id, &entry, place);
         self.attributes(&state, id)

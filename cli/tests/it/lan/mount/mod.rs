@@ -99,19 +99,38 @@ fn quotas() {
 /// People use the cluster's shares with their own rights, and see each other's changes.
 #[test]
 fn shares() {
-    run_shares("everyday");
+    run_samba("shares.py", "everyday");
+}
+
+/// Previous versions show each person what they may read now of the snapshots.
+#[test]
+fn previous_versions() {
+    run_samba("office.py", "versions");
+}
+
+/// A person who may only write does what scanners do, and neither sees nor replaces another file.
+#[test]
+fn drop_folders() {
+    run_samba("office.py", "drops");
+}
+
+/// An open connection gets and loses the rights of a group within two seconds.
+#[test]
+fn groups_in_a_share() {
+    run_samba("office.py", "groups");
 }
 
 #[test]
 fn hung_samba_is_restarted() {
-    run_shares("hung");
+    run_samba("shares.py", "hung");
 }
 
-fn run_shares(part: &str) {
+fn run_samba(script: &str, part: &str) {
     let programs = ["python3", "smbd", "smbclient", "impacket-rpcdump"].map(Need::Program);
     if lacks(&[Need::Fuse]) || lacks(&programs) {
         return;
     }
     let Some(lab) = Lab::start(1) else { return };
-    lab.run("h1", &["python3", "-B", &path("shares.py"), part]).ok();
+    // Only Debian's own Python has impacket.
+    lab.run("h1", &["/usr/bin/python3", "-B", &path(script), part]).ok();
 }

@@ -10,21 +10,7 @@ import sys
 from pathlib import Path
 
 from mounts import errno_of, gossamer, wait
-
-passwords: dict[str, str] = {}
-
-
-def smbclient(person: str, share: str, commands: str) -> list[str]:
-    return ["stdbuf", "-oL", "smbclient", f"//127.0.0.1/{share}", "-s", "/dev/null", "-U", f"{person}%{passwords[person]}", "-c", commands]
-
-
-def smb(person: str, commands: str, share: str = "office") -> str:
-    ran = subprocess.run(smbclient(person, share, commands), capture_output=True, text=True, timeout=60, check=False)
-    return ran.stdout + ran.stderr
-
-
-def succeeds(person: str, commands: str, share: str = "office") -> bool:
-    return "NT_STATUS" not in smb(person, commands, share)
+from smb_client import connect, passwords, smb, smbclient, succeeds
 
 
 class Window:
@@ -63,10 +49,6 @@ def await_status(text: str) -> None:
     wait(lambda: text in subprocess.run(["gossamer", "status"], capture_output=True, text=True, timeout=60, check=False).stdout)
 
 
-def connect(person: str, *options: str) -> None:
-    passwords[person] = json.loads(gossamer("connect", "smb", person, "--json", *options))["password"]
-
-
 def start() -> subprocess.Popen[bytes]:
     """Another program has the port at first."""
     with socket.create_server(("", 445)), open("up.log", "w") as log:
@@ -77,8 +59,9 @@ def start() -> subprocess.Popen[bytes]:
         gossamer("put", "-", "office/sales/offer", content=b"offer")
         gossamer("key", "add", "anna", "--read", "office/", "--write", "office/")
         gossamer("key", "add", "ben", "--read", "office/sales/")
-        connect("anna")
-        connect("ben")
+        gossamer("key", "add", "scanner", "--write", "office/")
+        for person in "anna", "ben", "scanner":
+            connect(person)
         gossamer("share", "office/", "--all-machines")
         await_status("another program has port 445")
     wait(lambda: succeeds("anna", "ls"))
@@ -130,8 +113,7 @@ def refused_at_the_open() -> None:
     gossamer("key", "grant", "ben", "--revoke", "office/sales/team/", code=4)  # He may still read it.
     assert errno_of(os.open, team, os.O_RDWR) == errno.EACCES
     assert readable in smbcacls("ben", "sales/team/list").stdout
-    gossamer("key", "add", "scanner", "--write", "office/")
-    assert "the right to write alone" in gossamer("connect", "smb", "scanner", "--json").decode()
+    assert succeeds("scanner", "put note payroll") and gossamer("cat", "office/payroll") == b"secret"
 
 
 def acls() -> None:
