@@ -163,6 +163,7 @@ impl Space {
         } else {
             referenced.min(self.undo.releasable_at_most(&retained))
         };
+        let coming = coming + self.index.bulk_room().count_converted_gain();
         let mut pressure = self.pressure(pool);
         (pressure.short_at, pressure.refused_bytes) = (Some(Instant::now()), bytes);
         drop(pressure);

@@ -9,7 +9,7 @@ use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use tokio::time::sleep;
 
-use super::super::{ExtentCheck, Pieces, Provision, expand, take_inventory};
+use super::super::{ChunkError, ExtentCheck, Pieces, Provision, expand, take_inventory};
 use super::order::{LARGE_BYTES, Node};
 use super::*;
 use crate::copies::DropSweep;
@@ -161,6 +161,17 @@ async fn rot_is_repaired_while_a_conversion_waits() {
     let healing = chunks.index.health().healing();
     assert!(healing.moving > 10 && healing.healed == 1, "{healing:?}");
     repair.abort();
+}
+
+#[test]
+fn an_upload_waits_for_the_room_of_cuts_unless_an_assignee_is_down() {
+    let node = node_with_whole_copies(LARGE_BYTES, 4);
+    let space = &node.stores.chunks.space;
+    place(&node, 2);
+    node.fixture.faults.free.store(space.min_free(), Ordering::Relaxed);
+    assert!(matches!(space.would_fit(100_000), Err(ChunkError::Freeing { .. })));
+    drop_surplus(&node, &[1]);
+    assert!(matches!(space.would_fit(100_000), Err(ChunkError::NoSpace { .. })));
 }
 
 #[test]

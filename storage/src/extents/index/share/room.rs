@@ -152,6 +152,15 @@ impl BulkRoom<'_> {
         (*headroom > 0).then_some(*headroom)
     }
 
+    /// Returns the bytes that a running conversion will free. Its new forms may take all room until the former ones are dropped.
+    pub(in crate::extents) fn count_converted_gain(&self) -> u64 {
+        if !self.index.may_have_pieces() || self.has_silent_assignee() {
+            return 0;
+        }
+        let added = self.index.uncut_bytes() + self.index.health().healing().missing_bytes;
+        self.index.surplus_bytes().saturating_sub(added)
+    }
+
     /// Notes whether an assignee has failed to answer in the last sweep of drops.
     pub(crate) fn set_silent_assignee(&self, is_silent: bool) {
         self.index.share.lock().room.has_silent_assignee = is_silent;
