@@ -70,6 +70,9 @@ impl Bounds {
 
     /// Whether the names in a path show that it is Gossamer's own. Does not touch the disk.
     pub fn find_own_by_name(&self, path: &str) -> Option<Own> {
+        if !Path::new(path).iter().any(|part| self.own.may_end_with(part)) {
+            return None;
+        }
         self.list_way(&self.root.join(path)).find_map(|part| self.own.judge_name(part))
     }
 

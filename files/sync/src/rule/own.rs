@@ -1,6 +1,6 @@
 //! The local folders that Gossamer writes for itself. They hold credentials, or files that belong to one machine.
 
-use std::ffi::OsStr;
+use std::ffi::{OsStr, OsString};
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -65,7 +65,11 @@ fn locate_base(variable: &str, in_home: &str) -> Option<PathBuf> {
 
 /// Where this user's own folders really are. Variables and links can put them anywhere.
 #[derive(Clone, Debug)]
-pub(super) struct OwnPaths(Vec<(PathBuf, Own)>);
+pub(super) struct OwnPaths {
+    paths: Vec<(PathBuf, Own)>,
+    /// The last parts of these paths, and of the usual ones.
+    leaves: Vec<OsString>,
+}
 
 impl OwnPaths {
     /// Blocks.
@@ -75,7 +79,17 @@ impl OwnPaths {
         let aliases = std::env::var_os("MC_CONFIG_DIR").map(|dir| Path::new(&dir).join("config.json"));
         let secret = [settings, login, aliases].into_iter().flatten().map(|path| (path, Own::Settings));
         let all = secret.chain(UserFolders::state().map(|path| (path, Own::State)));
-        OwnPaths(all.map(|(path, own)| (resolve(&path), own)).collect())
+        let paths: Vec<_> = all.map(|(path, own)| (resolve(&path), own)).collect();
+        let usual = USUAL_ENDINGS.iter().map(|(ending, _)| Path::new(ending));
+        let known = paths.iter().map(|(path, _)| path.as_path());
+        let leaves = known.chain(usual).filter_map(Path::file_name).map(OsStr::to_owned).collect();
+        OwnPaths { paths, leaves }
+    }
+
+    /// Whether [`OwnPaths::judge_name`] may find a path with this last part. It is far quicker.
+    pub(super) fn may_end_with(&self, leaf: &OsStr) -> bool {
+        self.leaves.iter().any(|own| own.eq_ignore_ascii_case(leaf))
+            || leaf.to_str().is_some_and(pair_state::is_folder)
     }
 
     /// Judges one absolute path by its name alone, so it need not exist.
@@ -83,7 +97,7 @@ impl OwnPaths {
         if path.file_name().and_then(OsStr::to_str).is_some_and(pair_state::is_folder) {
             return Some(Own::State);
         }
-        let known = self.0.iter().find(|(own, _)| own == path).map(|(_, own)| *own);
+        let known = self.paths.iter().find(|(own, _)| own == path).map(|(_, own)| *own);
         known
             .or_else(|| USUAL_ENDINGS.iter().find(|(ending, _)| ends_with(path, ending)).map(|(_, own)| *own))
     }

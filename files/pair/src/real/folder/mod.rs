@@ -209,11 +209,10 @@ impl Folder for DiskFolder {
                 return Ok(links::read_target(&path)?.into_iter().take(HEADER_BYTES).collect());
             }
         };
-        let read = move || {
-            let mut start = Vec::new();
-            File::open(path)?.take(HEADER_BYTES as u64).read_to_end(&mut start).map(|_| start)
-        };
-        Ok(self.blocking.run(read).await?)
+        // Like `look`, on this thread. The file was just written or is about to be read, and waking another thread takes longer.
+        let mut start = Vec::with_capacity(HEADER_BYTES);
+        File::open(path)?.take(HEADER_BYTES as u64).read_to_end(&mut start)?;
+        Ok(start)
     }
 
     async fn is_write_locked(&self, name: &Name) -> Result<bool, FolderError> {

@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 
 use super::convert_stamp;
 use super::links::LinkCheck;
-use super::mounts::is_mount_point;
+use super::mounts::{is_mount_point, is_ordinary_folder};
 use super::spelling::Spellings;
 use crate::real::site::{FORMAT_FILE, Taken};
 use crate::{FolderError, Found, LocalFile, Marker, Name, STATE_FOLDER, Trouble};
@@ -119,6 +119,12 @@ impl Scanner {
         let mut path = self.root.clone();
         for (part, folder) in name.parent().split_terminator('/').zip(name.ancestors()) {
             path = user_file::join(&path, part).map_err(io::Error::from)?;
+            if is_ordinary_folder(&path, self.device.load(Ordering::Relaxed))
+                && !self.taken.lock().contains_key(&path)
+                && !self.spellings.is_twin(&path)?
+            {
+                continue;
+            }
             let found = match find(&path)? {
                 None => Found::Absent,
                 Some(_) if self.spellings.is_twin(&path)? => Found::Twin,
