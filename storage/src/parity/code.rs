@@ -26,8 +26,9 @@ pub(super) fn cut(chunk: &Bytes, id: PieceId) -> Bytes {
         return padded.into();
     }
     let is_q = id.position() > id.data_pieces();
-    let mut sum = vec![0; length];
-    for (position, slice) in chunk.chunks(length).enumerate() {
+    // The first slice has the factor 1 in both. Zeroed memory of this size would be fresh pages, whose faults cost more than the sum.
+    let mut sum = chunk[..length].to_vec();
+    for (position, slice) in chunk.chunks(length).enumerate().skip(1) {
         mul_slice_xor(if is_q { weight(position) } else { 1 }, slice, &mut sum[..slice.len()]);
     }
     sum.into()
@@ -46,12 +47,15 @@ pub(super) fn join(pieces: &[&Piece]) -> Bytes {
             continue;
         }
         let start = chunk.len();
-        chunk.resize(start + head.body_length(), 0);
         let other = lost.iter().copied().find(|other| *other != position);
+        if has_p && other.is_none() {
+            chunk.extend_from_slice(&pieces[0].body);
+            pieces[1..].iter().for_each(|piece| mul_slice_xor(1, &piece.body, &mut chunk[start..]));
+            continue;
+        }
+        chunk.resize(start + head.body_length(), 0);
         for piece in pieces {
-            let factor =
-                if has_p && other.is_none() { 1 } else { solve_by_q(piece.head.id, position, other) };
-            mul_slice_xor(factor, &piece.body, &mut chunk[start..]);
+            mul_slice_xor(solve_by_q(piece.head.id, position, other), &piece.body, &mut chunk[start..]);
         }
     }
     chunk.truncate(head.chunk_length as usize);
