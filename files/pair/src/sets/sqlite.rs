@@ -72,7 +72,9 @@ impl<S: Sides> Databases<'_, S> {
                 self.check_upload(&task.name, local.file.stamp.size).await
             }
             Step::Fetch { record, .. }
-                if record.size > CHEAP_DOWNLOAD_BYTES && sqlite::can_be_database(record.size) =>
+                if task.source.is_none()
+                    && record.size > CHEAP_DOWNLOAD_BYTES
+                    && sqlite::can_be_database(record.size) =>
             {
                 self.check_store(&task.name).await?;
                 self.check_leaving(task).await.map(drop)
