@@ -49,6 +49,9 @@ const QUEUE_BYTES_BEFORE_MAJORITY: usize = 2 * CHUNK_BYTES;
 const MAX_WAIT: Duration = FORWARD_WAIT.saturating_mul(8);
 /// Number of nodes to which the chunks of an upload are sent at the same time.
 const PARALLEL_TARGETS: usize = 2;
+/// Takes the place of [`FORWARDS`] with parity. A chunk then counts until all its pieces are answered, and the links stay busy while
+/// one of them is delayed.
+const STRIPES: usize = 12;
 
 /// Forwards the uploads that arrive at this node. Cheap to clone.
 #[derive(Clone)]
@@ -183,6 +186,7 @@ impl Forwards {
         others.truncate(usize::from(u8::MAX));
         let direct_chunks =
             if bytes < ((DIRECT_CHUNKS + 1) * CHUNK_BYTES) as u64 { DIRECT_CHUNKS } else { 0 };
+        let turns = if self.0.catalogue.placement().has_parity() { STRIPES } else { FORWARDS };
         Route {
             view: self.0.view.clone(),
             upload_id,
@@ -194,7 +198,7 @@ impl Forwards {
             direct: self.0.direct.clone(),
             direct_chunks,
             passed: AtomicUsize::new(0),
-            permits: Arc::new(Semaphore::new(FORWARDS)),
+            permits: Arc::new(Semaphore::new(turns)),
             room: self.0.room.clone(),
         }
     }
@@ -270,7 +274,7 @@ impl Route {
         });
     }
 
-    /// Waits until fewer than [`FORWARDS`] chunks of the upload are on their way. The permit counts as one.
+    /// Waits until fewer than [`FORWARDS`] or [`STRIPES`] chunks of the upload are on their way. The permit counts as one.
     pub(super) async fn take_turn(&self) -> OwnedSemaphorePermit {
         self.permits.clone().acquire_owned().await.expect("it is never closed")
     }

@@ -37,7 +37,8 @@ use crate::storage::parity::Piece;
 const PARALLEL_PIECES: usize = 4;
 /// How much later than the first assignee the others may answer.
 const LATE_AFTER: Duration = Duration::from_secs(1);
-/// How long the first one may take. The leader's own link may be the slow one, and a client waits only a little longer.
+/// How long the first one may take after its last answer for any piece. The leader's own link may be the slow one, and a client waits
+/// only a little longer.
 const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// The state of the assignees, for all uploads.
@@ -47,12 +48,17 @@ pub(super) struct Assignees(Mutex<BTreeMap<u64, Arc<Assignee>>>);
 struct Assignee {
     connections: Arc<Semaphore>,
     is_behind: AtomicBool,
+    /// When it last took a piece.
+    answered_at: Mutex<Instant>,
 }
 
 impl Assignees {
     fn get(&self, node: u64) -> Arc<Assignee> {
-        let new =
-            || Assignee { connections: Arc::new(Semaphore::new(PARALLEL_PIECES)), is_behind: false.into() };
+        let new = || Assignee {
+            connections: Arc::new(Semaphore::new(PARALLEL_PIECES)),
+            is_behind: false.into(),
+            answered_at: Mutex::new(Instant::now()),
+        };
         self.0.lock().entry(node).or_insert_with(|| Arc::new(new())).clone()
     }
 }
@@ -190,7 +196,18 @@ impl StripeWrite {
         }
         let mut arrived = Vec::new();
         let mut deadline = Instant::now() + FIRST_ANSWER_TIMEOUT;
-        while let Ok(Some((node, form))) = timeout_at(deadline, answers.next()).await {
+        loop {
+            let (node, form) = match timeout_at(deadline, answers.next()).await {
+                Ok(Some(answer)) => answer,
+                Err(_)
+                    if arrived.is_empty()
+                        && let Some(later) = self.extend_deadline(&awaited) =>
+                {
+                    deadline = later;
+                    continue;
+                }
+                Ok(None) | Err(_) => break,
+            };
             awaited.retain(|other| *other != node);
             if let Some(form) = form {
                 deadline = deadline.min(Instant::now() + LATE_AFTER);
@@ -201,6 +218,13 @@ impl StripeWrite {
             .into_iter()
             .for_each(|node| self.port.assignees.get(node).is_behind.store(true, Ordering::Relaxed));
         arrived
+    }
+
+    /// Returns a later deadline if these nodes are busy with the pieces of earlier chunks.
+    fn extend_deadline(&self, nodes: &[u64]) -> Option<Instant> {
+        let answered_at =
+            nodes.iter().map(|node| *self.port.assignees.get(*node).answered_at.lock()).max()?;
+        Some(answered_at + FIRST_ANSWER_TIMEOUT).filter(|deadline| *deadline > Instant::now())
     }
 
     /// Sends a piece on a task of its own, which goes on if nobody waits for it.
@@ -217,9 +241,11 @@ impl StripeWrite {
             let began = Instant::now();
             let sent = port.config.holders.ports().post(node, "/piece", &body).await;
             drop(permits);
-            let is_behind = &port.assignees.get(node).is_behind;
+            let assignee = port.assignees.get(node);
+            let is_behind = &assignee.is_behind;
             match &sent {
                 Ok(()) => {
+                    *assignee.answered_at.lock() = Instant::now();
                     port.config.peers.count_sent(piece.body().len());
                     is_behind.fetch_and(began.elapsed() >= LATE_AFTER, Ordering::Relaxed);
                 }
