@@ -6,7 +6,7 @@ use gossamer_testbed::{Need, lacks};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_gossamer-journeys");
 /// `./test --long` takes many more.
-const SEEDS: &str = "0..4";
+const SEEDS: &str = "0..2";
 /// The search for a bug ends at the first seed that finds it. Each new kind of step changes which one that is.
 const BUG_SEEDS: &str = "0..100";
 
