@@ -87,8 +87,11 @@ pub(super) fn choose_parity(hosts: usize, drives: usize) -> Option<Copies> {
 
 /// How many running machines store each file; `copies K+M` counts as M+1. `None` without a leader.
 fn count_copies(cluster: &Description) -> Option<usize> {
-    let limit = leader(cluster)?.spread.as_ref().map(|spread| spread.copies as usize);
-    Some(heard(cluster).len().min(limit.filter(|copies| *copies > 0).unwrap_or(usize::MAX)))
+    let running = heard(cluster).len();
+    let Some(spread) = leader(cluster)?.spread.as_ref().filter(|spread| spread.copies > 0) else {
+        return Some(running);
+    };
+    Some(running.saturating_sub(spread.scheme().data_pieces() - 1).min(spread.copies as usize))
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use gossamer_proto::placement::{Quorum, SHARDS, Shard, are_zones_too_uneven, capacity_bytes, for_uploads};
-use gossamer_proto::v1::{NodeReport, Placement, SpreadReport};
+use gossamer_proto::v1::{FormerTable, NodeReport, Placement, SpreadReport};
 use tokio::time::Instant;
 
 use crate::lead::Lead;
@@ -144,8 +144,19 @@ fn spare_copies(placement: &Placement, quorum: &Quorum<'_>, census: &Census) -> 
     };
     let copies = |shard| quorum.assignees(shard).into_iter().filter(is_safe).count();
     let spare = Shard::all().map(copies).min().unwrap_or(0).saturating_sub(placement.scheme().data_pieces());
+    let spare =
+        placement.former_tables.iter().map(|table| count_spare(table, is_safe)).fold(spare, usize::min);
     let is_moving = |report: &NodeReport| report.endangered_chunks() < report.missing_chunks;
     if census.reports.values().any(is_moving) { spare.min(1) } else { spare }
+}
+
+/// How many of its safe assignees the weakest shard of a former table can lose.
+fn count_spare(former: &FormerTable, is_safe: impl Fn(&u64) -> bool) -> usize {
+    let count_safe = |row: &[u32]| {
+        row.iter().filter_map(|at| former.nodes.get(*at as usize)).filter(|node| is_safe(node)).count()
+    };
+    let rows = former.table.chunks((former.table.len() / SHARDS).max(1));
+    rows.map(count_safe).min().unwrap_or(0).saturating_sub(former.data_pieces.max(1) as usize)
 }
 
 /// How many machines may fail before large writes stop. At worst, those of the smallest zones fail first.
@@ -156,4 +167,17 @@ fn spare_machines(placement: &Placement, quorum: &Quorum<'_>, live: &[u64]) -> u
         (live.iter().filter(|other| placement.zone_of(**other) == zone).count(), zone)
     });
     (1..order.len()).take_while(|failed| quorum.lacking(&order[*failed..]) == 0).count()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unconverted_chunks_have_no_spare_once_a_former_assignee_is_down() {
+        let former = FormerTable { data_pieces: 2, nodes: vec![1, 2, 3], table: [0, 1, 2].repeat(SHARDS) };
+        assert_eq!(count_spare(&former, |node| *node != 4), 1);
+        assert_eq!(count_spare(&former, |node| *node != 1), 0);
+        assert_eq!(count_spare(&FormerTable { data_pieces: 0, ..former }, |node| *node != 1), 1);
+    }
 }

@@ -163,7 +163,8 @@ impl Space {
         } else {
             referenced.min(self.undo.releasable_at_most(&retained))
         };
-        let coming = coming + self.index.bulk_room().count_converted_gain();
+        let has_bulk = pool == self.disks.large_pool();
+        let coming = coming + if has_bulk { self.index.bulk_room().count_converted_gain() } else { 0 };
         let mut pressure = self.pressure(pool);
         (pressure.short_at, pressure.refused_bytes) = (Some(Instant::now()), bytes);
         drop(pressure);

@@ -7,7 +7,7 @@ use std::io;
 use std::time::Duration;
 
 use gossamer_records::hash::Hash;
-use gossamer_records::placement::{Shards, for_uploads};
+use gossamer_records::placement::{Shards, VACANT, for_uploads};
 use tokio::time::Instant;
 
 use super::wanted::Need;
@@ -154,7 +154,11 @@ impl BulkRoom<'_> {
 
     /// Returns the bytes that a running conversion will free. Its new forms may take all room until the former ones are dropped.
     pub(in crate::extents) fn count_converted_gain(&self) -> u64 {
-        if !self.index.may_have_pieces() || self.has_silent_assignee() {
+        // Nothing is dropped while a position is vacant or silent.
+        if !self.index.may_have_pieces()
+            || self.has_silent_assignee()
+            || self.index.share.lock().placement.table.contains(&VACANT)
+        {
             return 0;
         }
         let added = self.index.uncut_bytes() + self.index.health().healing().missing_bytes;
