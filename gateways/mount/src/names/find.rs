@@ -92,7 +92,7 @@ impl FileSystem {
         let suffices =
             |known: &Option<&Known>| detail == Detail::Entry || known.is_none_or(|it| it.file.is_some());
         let cached = || self.state().cache.get(path).filter(suffices).map(|known| known.cloned());
-        if cached().is_some() && self.is_mounted(path) {
+        if self.may_look_up() && cached().is_some() && self.is_mounted(path) {
             self.validate(freshness).await?;
             if let Some(known) = cached() {
                 return Ok(known);
@@ -220,6 +220,8 @@ impl FileSystem {
                         Ok((Some(covering), _)) if is_file && covering.entry().is_folder() => {
                             Box::pin(volume.record(&path)).await.map_err(errno_of(&path))
                         }
+                        // The key has lost its right. Without a record, the file would read as zeros.
+                        Ok((None, _)) if is_file => Err(Errno::STALE),
                         Err(MountError::NotFound) => Err(Errno::STALE),
                         found => Ok(found.map_err(errno_of(&path))?.0),
                     };

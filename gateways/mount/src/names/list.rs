@@ -64,6 +64,7 @@ impl FileSystem {
                 let is_readable = self.state().rights.reads_in(&path::folder(&path));
                 let mut children = if is_readable { self.list(id, freshness).await? } else { Vec::new() };
                 DropNames(self).extend_listing(&path, &mut children);
+                children.retain(|child| !Versions(self).is_reserved(&child.part));
                 children
             }
             Place::Versions => Versions(self).list_times(Freshness::Current).await?,
