@@ -192,10 +192,12 @@ pub(super) fn encode_record(
 /// Returns hash, form and payload length if these bytes, at least [`RECORD_HEADER_BYTES`], begin with a valid record header of the extent with
 /// this nonce.
 pub(super) fn decode_record(nonce: u64, header: &[u8]) -> Option<(Hash, Form, u32)> {
+    decode_unchecked(header).filter(|_| number32(header, 40) == record_crc(nonce, header))
+}
+
+/// Like [`decode_record`], if the nonce is lost. Only its payload shows whether this is a record.
+pub(super) fn decode_unchecked(header: &[u8]) -> Option<(Hash, Form, u32)> {
     let form = read_magic(header)?;
-    if number32(header, 40) != record_crc(nonce, header) {
-        return None;
-    }
     let length = number32(header, 4);
     let hash = Hash::try_from(&header[8..40]).ok()?;
     (length as usize <= CHUNK_BYTES).then_some((hash, form, length))

@@ -3,10 +3,11 @@
 use std::io;
 
 use gossamer_records::hash::Hash;
+use gossamer_records::placement::Form;
 use gossamer_world::File;
 
 use super::disk::is_damage;
-use super::record::{self, Location, RECORD_HEADER_BYTES};
+use super::record::{self, EXTENT_HEADER_BYTES, Location, RECORD_HEADER_BYTES};
 
 /// Number of bytes searched at a time for the next header.
 const WINDOW_BYTES: usize = 64 << 10;
@@ -23,7 +24,7 @@ pub(super) type Records = Vec<(Hash, Location)>;
 pub(super) struct Scan<'a> {
     file: &'a dyn File,
     extent: u64,
-    nonce: u64,
+    nonce: Option<u64>,
     at: u64,
     end: u64,
 }
@@ -31,7 +32,20 @@ pub(super) struct Scan<'a> {
 impl<'a> Scan<'a> {
     /// Scans from byte `from`, where a record must begin or be able to begin.
     pub(super) fn new(file: &'a dyn File, extent: u64, nonce: u64, from: u64) -> io::Result<Self> {
-        Ok(Scan { file, extent, nonce, at: from.next_multiple_of(8), end: file.len()? })
+        Ok(Scan { file, extent, nonce: Some(nonce), at: from.next_multiple_of(8), end: file.len()? })
+    }
+
+    /// Scans an extent whose header is lost. The caller has to check each payload, and must change nothing: what looks like a record may
+    /// be part of another one.
+    pub(super) fn without_nonce(file: &'a dyn File, extent: u64) -> io::Result<Self> {
+        Ok(Scan { file, extent, nonce: None, at: EXTENT_HEADER_BYTES, end: file.len()? })
+    }
+
+    fn decode(&self, header: &[u8]) -> Option<(Hash, Form, u32)> {
+        match self.nonce {
+            Some(nonce) => record::decode_record(nonce, header),
+            None => record::decode_unchecked(header),
+        }
     }
 
     /// Returns the offset at which the next record begins or may begin.
@@ -49,7 +63,7 @@ impl<'a> Scan<'a> {
         let mut header = [0; RECORD_HEADER_BYTES];
         while self.at + RECORD_HEADER_BYTES as u64 <= self.end {
             self.file.read_exact_at(&mut header, self.at)?;
-            if let Some((hash, form, length)) = record::decode_record(self.nonce, &header) {
+            if let Some((hash, form, length)) = self.decode(&header) {
                 let location = Location { extent: self.extent, offset: self.at, length, form };
                 if location.end() <= self.end {
                     self.at += location.span();
@@ -73,7 +87,7 @@ impl<'a> Scan<'a> {
             }
             let found = (0..=length - RECORD_HEADER_BYTES).step_by(8).find(|&start| {
                 let candidate = &window[start..length];
-                record::may_begin_record(candidate) && record::decode_record(self.nonce, candidate).is_some()
+                record::may_begin_record(candidate) && self.decode(candidate).is_some()
             });
             if let Some(start) = found {
                 self.at += start as u64;
@@ -92,7 +106,7 @@ impl<'a> Scan<'a> {
         let until = self.at + window as u64;
         while self.at + RECORD_HEADER_BYTES as u64 <= until {
             self.file.read_exact_at(&mut header, self.at)?;
-            if record::decode_record(self.nonce, &header).is_some() {
+            if self.decode(&header).is_some() {
                 break;
             }
             self.at += 8;

@@ -123,11 +123,17 @@ fn index_disk(index: &Index, survey: &Survey) -> Result<(), ChunkError> {
     for (number, header) in headers.range(indexed.0.min(doubtful)..) {
         let Some(header) = header else {
             if *number >= doubtful {
-                // The last run died before the first sync of this extent, so it had not confirmed any of its chunks.
-                tracing::info!(extent = number, "the header of an extent did not reach the disk");
-                continue;
+                tracing::info!(
+                    extent = number,
+                    "the header of an extent is damaged, or did not reach the disk"
+                );
+            } else {
+                tracing::warn!(
+                    extent = number,
+                    "the header of an extent is damaged, so all its chunks are checked"
+                );
             }
-            tracing::error!(extent = number, "the header of an extent is damaged: its chunks are lost");
+            salvage_extent(index, survey, *number)?;
             continue;
         };
         if *number < indexed.0 && survey.synced.contains(number) {
@@ -208,17 +214,7 @@ fn index_extent(
     let file = survey.disk.file(number)?;
     let mut scan = Scan::new(&*file, number, header.nonce, from)?;
     let mut found = Found::new();
-    loop {
-        let (hash, at) = match scan.next() {
-            Ok(Some(record)) => record,
-            Ok(None) => break,
-            Err(error) if is_damage(&error) => {
-                tracing::warn!(extent = header.number, offset = scan.at(), %error, "a part of an extent cannot be read");
-                scan.skip();
-                continue;
-            }
-            Err(error) => return Err(error.into()),
-        };
+    while let Some((hash, at)) = next_readable(&mut scan, number)? {
         if check && !is_whole(index, &hash, &at)? {
             let loss = if survey.after_crash { Loss::Crash } else { Loss::Disk };
             tracing::info!(%hash, extent = at.extent, offset = at.offset, ?loss, "a chunk did not reach the disk whole");
@@ -237,6 +233,36 @@ fn index_extent(
         }
     }
     add_found(index, survey, found)
+}
+
+/// Adds the undamaged records that the index lacks of an extent without a header. One bad sector destroys both copies of that.
+fn salvage_extent(index: &Index, survey: &Survey, number: u64) -> Result<(), ChunkError> {
+    let file = survey.disk.file(number)?;
+    let mut scan = Scan::without_nonce(&*file, number)?;
+    let mut found = Found::new();
+    while let Some((hash, at)) = next_readable(&mut scan, number)? {
+        if (survey.has_lost_rows || (at.extent, at.offset) >= survey.indexed) && is_whole(index, &hash, &at)?
+        {
+            found.insert((at.form, hash), at);
+        }
+        if found.len() == PAGE_ROWS {
+            add_found(index, survey, std::mem::take(&mut found))?;
+        }
+    }
+    add_found(index, survey, found)
+}
+
+/// Returns the next record, and skips blocks that cannot be read.
+fn next_readable(scan: &mut Scan<'_>, extent: u64) -> io::Result<Option<(Hash, Location)>> {
+    loop {
+        match scan.next() {
+            Err(error) if is_damage(&error) => {
+                tracing::warn!(extent, offset = scan.at(), %error, "a part of an extent cannot be read");
+                scan.skip();
+            }
+            next => return next,
+        }
+    }
 }
 
 /// Returns whether the record contains the chunk undamaged. False if it cannot be read.

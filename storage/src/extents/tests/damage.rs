@@ -137,6 +137,29 @@ fn a_damaged_header_costs_one_chunk() {
     assert_eq!(held(&fixture.open()), 29);
 }
 
+/// The first sector has both copies of the header. Its loss costs the records in it, and none that are appended later.
+#[test]
+fn a_lost_first_sector_costs_what_is_in_it() {
+    let fixture = Fixture::new();
+    let chunks = fixture.open();
+    let hashes: Vec<Hash> = (0..8).map(|seed| put(&chunks, seed, 300)).collect();
+    let [path] = &fixture.extents()[..] else { panic!("they fit into one extent") };
+    let mut bytes = std::fs::read(path).unwrap();
+    bytes[..512].fill(0);
+    std::fs::write(path, bytes).unwrap();
+    fixture.damage(&chunk(5, 300).1);
+    let later = put(&chunks, 8, 300);
+    drop(chunks);
+    // The second round finds the extent among those that count as durable.
+    for round in 0..2 {
+        fixture.lose_index();
+        let chunks = fixture.open_after(true);
+        assert_eq!(chunks.pin(&hashes).unwrap(), [0, 1, 5].map(|at| hashes[at]), "round {round}");
+        assert!(chunks.get_checked(&later).unwrap().is_some());
+        put(&chunks, 20 + round, 300);
+    }
+}
+
 /// If an extent's header is damaged in both copies, compaction loses none of its chunks as long as there is an index.
 #[test]
 fn compaction_needs_no_extent_header() {
