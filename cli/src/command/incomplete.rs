@@ -10,8 +10,9 @@ use serde::Serialize;
 use crate::failure::Failure;
 use crate::show;
 
-const WAYS_OUT: &str = "A machine that rejoins may still have their content. Otherwise, `gossamer undo` restores former versions, `gossamer \
-                        backup refill` uses a backup, and `gossamer verify --drop-lost` gives them up once the lost machines are removed";
+const WAYS_OUT: &str = "A machine that rejoins may still have their content. Otherwise, first add as many machines as the setting \
+                        `copies` needs. Then `gossamer undo` restores former versions, `gossamer backup refill` uses a backup, and \
+                        `gossamer verify --drop-lost` gives them up once the lost machines are removed";
 
 /// Fields are only ever added.
 #[derive(Debug, Default, PartialEq, Serialize)]

@@ -8,9 +8,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use gossamer_backup::Reader;
+use gossamer_client::Client;
 use gossamer_client::history::Unreadable;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::name::internal;
+use gossamer_proto::report::outage::leader;
 use gossamer_proto::v1::FileRecord;
 use gossamer_sync::many::many;
 use gossamer_sync::{Error, Failures};
@@ -20,7 +22,7 @@ use serde::Serialize;
 use super::opened::Opened;
 use crate::args::{BackupAccess, Common};
 use crate::command::client_of_folder;
-use crate::failure::{FAILED, Failure};
+use crate::failure::{FAILED, Failure, UNAVAILABLE};
 use crate::failures;
 use crate::show::progress::Bar;
 use crate::show::{self, size, tell};
@@ -49,6 +51,7 @@ pub(super) async fn run(common: &Common, target: &str, access: &BackupAccess) ->
     let (cluster, mut refilled) = (Unreadable(&client), Refilled::default());
     let mut wanted = cluster.list_chunks().await?;
     if !wanted.is_empty() {
+        Box::pin(check_machines(&client)).await?;
         let reader = Arc::new(opened.blocking("listing", move || Reader::open(repository)).await?);
         let mut tried = BTreeSet::new();
         for round in 1..=ROUNDS {
@@ -60,6 +63,17 @@ pub(super) async fn run(common: &Common, target: &str, access: &BackupAccess) ->
         refilled.unreadable = records.map(|file| internal::owner(&file.name).to_owned()).collect();
     }
     refilled.report(common)
+}
+
+/// Fails if no large write could be acknowledged, as after `recover` has left one machine of a cluster with fewer copies or parity.
+async fn check_machines(client: &Client) -> Result<(), Failure> {
+    let description = client.describe().await?;
+    if leader(&description).and_then(|leader| leader.spread.as_ref()).is_some_and(|spread| !spread.can_seal) {
+        let why = "too few machines or zones are available to store large files: start or add machines first, and run this again once \
+                   `gossamer status` shows them; nothing was changed";
+        return Err(Failure::new(UNAVAILABLE, why));
+    }
+    Ok(())
 }
 
 /// Stores those of the chunks that the target has.

@@ -59,12 +59,19 @@ fn a_backup_refills_a_recovered_cluster_and_restores_a_new_one() {
     wait_lasting("the warning", || cluster.sh("g recover").output().find("large files may be lost"));
     let said = cluster.sh(&format!("g recover --lost {lost} --yes")).ok().text();
     assert!(said.contains("incomplete: big/1") && !said.contains("big/note"), "{said}");
+    assert!(said.contains("first add as many machines"), "{said}");
+    let refill = format!("g backup refill {usb} --key-file {key} --timeout 1m");
+    let lacks_machines =
+        |status: &Value| status["concerns"].to_string().contains("too few machines or zones");
+    cluster.status("the lack of machines", lacks_machines);
+    cluster.sh(&refill).fails(5, "add machines first");
     for host in ["h3", "h4"] {
         hosts.wipe(host);
         cluster.join(host, "");
     }
     wait_lasting("the new machines", || (cluster.clients.nodes(CLIENT).len() == 3).then_some(()));
-    cluster.sh(&format!("g backup refill {usb} --key-file {key} --timeout 1m")).ok();
+    cluster.status("enough machines", |status| !lacks_machines(status));
+    cluster.sh(&refill).ok();
     cluster.same("g");
 
     hosts.kill(&["h2", "h3", "h4"]);
