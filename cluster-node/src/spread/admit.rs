@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use gossamer_proto::placement::{SHARDS, for_uploads};
+use gossamer_proto::placement::{Quorum, SHARDS, for_uploads, is_bulk};
 use gossamer_proto::reservation::{MAX_SPARE, SPARE_DIVISOR};
 use gossamer_proto::size;
 use gossamer_proto::v1::{Code, Failure, Retained, RoomQuestion, RoomUse};
@@ -52,7 +52,31 @@ impl Spread {
         if bytes == 0 {
             return Ok(());
         }
+        if is_bulk(bytes) {
+            self.check_members().await?;
+        }
         self.admit_in_total(bytes.saturating_add(self.stores.catalogue.mounts().sum_reserved_disk())).await
+    }
+
+    /// Fails if the cluster has too few members to acknowledge a bulk chunk, even if all of them answer.
+    async fn check_members(&self) -> Result<(), Failure> {
+        let placement = self.stores.catalogue.placement();
+        let needed = Quorum::new(&placement, &[]).size();
+        if !placement.is_spread() || placement.is_gathering || placement.nodes.len() >= needed {
+            return Ok(());
+        }
+        // A machine may just have joined.
+        self.recount(&mut *self.demand.lock().await).await;
+        let found = self.census().members.len();
+        // A new leader may have no census yet.
+        if found == 0 || found >= needed {
+            return Ok(());
+        }
+        let why = format!(
+            "with `copies {}`, a large file needs at least {needed} machines, and the cluster has {found}; add machines",
+            placement.scheme()
+        );
+        Err(Failure::new(Code::NoSpace, why))
     }
 
     /// Returns the bytes that the reservations of mounts may take together. An overwrite may use the margin that uploads leave.

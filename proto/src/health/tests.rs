@@ -166,7 +166,10 @@ fn content_out_of_reach() {
     assert!(may_lack_content(&lab) && !Health::of(&lab).is_healthy);
     (2..=3).for_each(|id| node(&mut lab, id).missing_chunks = 0);
     node(&mut lab, 1).spread = Some(SpreadReport { unheard_shards: 9, ..spread });
-    says(&lab, "degraded: large files may be unreadable");
+    says(
+        &lab,
+        "degraded: large files may be unreadable: 9 of their 1024 shards were on machines that are gone",
+    );
     lacking.push(lab);
 
     lab = cluster();

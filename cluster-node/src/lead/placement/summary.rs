@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use gossamer_proto::placement::{Quorum, SHARDS, Shard, are_zones_too_uneven, capacity_bytes, for_uploads};
+use gossamer_proto::placement::{
+    Copies, Quorum, SHARDS, Shard, are_zones_too_uneven, capacity_bytes, for_uploads,
+};
 use gossamer_proto::v1::{FormerTable, NodeReport, Placement, SpreadReport};
 use tokio::time::Instant;
 
@@ -37,7 +39,7 @@ impl Summaries {
         let mut live = quorum.candidates();
         live.retain(|node| census.share(*node).is_some_and(|share| share.space_bytes > 0));
         let used_bytes = census.used_bytes.unwrap_or(0);
-        let capacity = placement.capacity_bytes();
+        let capacity = measure_capacity(&placement);
         let shares = census.reports.values().filter_map(|report| report.share.as_ref());
         Some(SpreadReport {
             copies: placement.copies,
@@ -102,6 +104,15 @@ impl Summaries {
             });
         times.max().map_or(0, |ms| ms.try_into().unwrap_or(u64::MAX))
     }
+}
+
+/// Fewer than K machines cannot read their pieces, so they hold only what fits in whole copies.
+fn measure_capacity(placement: &Placement) -> u64 {
+    let machines = placement.nodes.iter().filter(|node| node.takes_shards()).count();
+    if machines < placement.data_pieces as usize {
+        return capacity_bytes(Copies::Whole(2), &placement.nodes);
+    }
+    placement.capacity_bytes()
 }
 
 /// The bytes that a node has yet to store in other forms or places, while they are safe in their former ones.
@@ -171,6 +182,9 @@ fn spare_machines(placement: &Placement, quorum: &Quorum<'_>, live: &[u64]) -> u
 
 #[cfg(test)]
 mod tests {
+    use gossamer_proto::placement::plan;
+    use gossamer_proto::v1::PlacedNode;
+
     use super::*;
 
     #[test]
@@ -179,5 +193,19 @@ mod tests {
         assert_eq!(count_spare(&former, |node| *node != 4), 1);
         assert_eq!(count_spare(&former, |node| *node != 1), 0);
         assert_eq!(count_spare(&FormerTable { data_pieces: 0, ..former }, |node| *node != 1), 1);
+    }
+
+    #[test]
+    fn one_machine_gains_nothing_from_parity() {
+        let measure = |machines: u64| {
+            let nodes =
+                (0..machines).map(|id| PlacedNode { id, space_bytes: 1 << 30, ..PlacedNode::default() });
+            measure_capacity(&plan(
+                &Placement::default(),
+                Copies::Parity { data: 2, parity: 1 },
+                nodes.collect(),
+            ))
+        };
+        assert_eq!([measure(1), measure(3)], [1 << 30, 2 << 30]);
     }
 }

@@ -18,13 +18,15 @@ pub(super) fn all(state: &ClusterState<'_>) -> Vec<Concern> {
     of_cluster.into_iter().chain(of_nodes).flatten().collect()
 }
 
-/// More machines are silent than there are copies to spare.
+/// More machines are silent or gone than there are copies to spare.
 pub(super) fn unreadable(state: &ClusterState<'_>) -> Option<Concern> {
     let shards = state.best.spread.as_ref()?.unheard_shards;
     (shards > 0).then(|| {
-        let next = format!(
-            "{shards} of their {SHARDS} shards need unreachable machines: start them. If they are gone, {WAY_BACK_FOR_CONTENT}"
-        );
+        let cause = match state.silent.is_empty() {
+            true => "were on machines that are gone or cannot store. If content is missing",
+            false => "need unreachable machines: start them. If they are gone",
+        };
+        let next = format!("{shards} of their {SHARDS} shards {cause}, {WAY_BACK_FOR_CONTENT}");
         Concern::problem(About::Chunks, "large files may be unreadable", next)
     })
 }
@@ -55,7 +57,9 @@ fn too_few(spread: &SpreadReport) -> Option<Concern> {
 
 fn filling(spread: &SpreadReport) -> Option<Concern> {
     let free = spread.capacity_bytes.saturating_sub(spread.used_bytes);
-    (spread.copies > 0 && free < spread.capacity_bytes / 10).then(|| {
+    // With fewer than K machines, the use also counts what is lost.
+    let is_comparable = spread.copies > 0 && spread.assignees.len() >= spread.data_pieces as usize;
+    (is_comparable && free < spread.capacity_bytes / 10).then(|| {
         let next = format!(
             "there is room for {} more, and the undo history is being discarded: add a machine or a disk, or remove files",
             size::bytes(free)

@@ -90,6 +90,28 @@ fn a_backup_refills_a_recovered_cluster_and_restores_a_new_one() {
     cluster.same("g");
 }
 
+/// The lost machines are removed before others join.
+#[test]
+fn the_last_machine_refuses_large_files_and_waits_for_no_other() {
+    let Some(hosts) = Hosts::on_loopback(4) else { return };
+    let mut cluster = start(&hosts, &["--space 100MiB"; 3], "2+1");
+    fill(&cluster, 2, 3);
+    let lost = ["h3", "h4"].map(|host| cluster.clients.id(CLIENT, host).to_string());
+    hosts.kill(&["h3", "h4"]);
+    wait_lasting("the warning", || cluster.sh("g recover").output().find("large files may be lost"));
+    cluster.sh(&format!("g recover --lost {} --yes", lost.join(","))).ok();
+    for id in lost {
+        cluster.sh(&format!("g node remove {id} --yes")).ok();
+        cluster.clients = cluster.clients.renewed("h2");
+    }
+    let status = cluster.status("the removals", |status| {
+        let concerns = status["concerns"].to_string();
+        concerns.contains("there are 1 for `copies 2+1`") && concerns.contains("machines that are gone")
+    });
+    assert_eq!(status["space"]["capacity_bytes"].as_u64().map(|bytes| bytes >> 20), Some(97), "{status}");
+    cluster.refuses(FILE_MIB, "needs at least 2 machines");
+}
+
 /// Without two of its machines, `4+1` cannot be converted. By the new table alone, nothing would seem lost.
 #[test]
 fn a_loss_during_a_conversion_is_judged_by_the_former_pieces() {
