@@ -16,8 +16,8 @@ use crate::extents::{ChunkError, Chunks, Pieces, expand};
 pub(super) enum Scope {
     /// The large ones wait for the throttle.
     All,
-    /// The throttle has paused the large ones.
-    Small,
+    /// The throttle has paused the conversion. Small chunks go on, and so do endangered ones that replace no former form here.
+    Paused,
     /// Those that are not merely moving. They may take the room of uploads.
     Endangered,
 }
@@ -38,8 +38,11 @@ impl Repair {
         groups: mpsc::Sender<Group>,
     ) -> Result<usize, ChunkError> {
         let mut arrived = 0;
-        // Only the order of hashes has small chunks.
-        while scope != Scope::Small || matches!(order, Order::Hashes(_)) {
+        // Only the order of hashes has small chunks. While any chunk is moving, a second search fetches the endangered ones.
+        while scope != Scope::Paused
+            || matches!(order, Order::Hashes(_))
+            || self.chunks.index.health().healing().moving == 0
+        {
             let read = move |chunks: &Chunks| order.next_page(chunks).map(|page| (order, page));
             let (rest, Some(mut page)) = self.blocking(read).await? else { break };
             order = rest;
@@ -92,12 +95,12 @@ impl Repair {
                 permit = self.throttle.admit(&chunks).await?;
                 match &permit {
                     Some(permit) => chunks.truncate(permit.chunks),
-                    None => *scope = Scope::Small,
+                    None => *scope = Scope::Paused,
                 }
             }
             absent = &absent[chunks.len()..];
-            if *scope == Scope::Small {
-                chunks.retain(|chunk| !is_large(chunk));
+            if *scope == Scope::Paused {
+                chunks = self.blocking(move |held| keep_unpaused(held, chunks)).await?;
             }
             if !chunks.is_empty() {
                 slot.send(Group { chunks, permit });
@@ -119,6 +122,17 @@ fn keep_endangered(chunks: &Chunks, missing: MissingChunks) -> Result<MissingChu
         }
     }
     Ok(endangered)
+}
+
+/// Returns the chunks of [`Scope::Paused`]. No drop would follow their arrival, so they have none to wait for.
+fn keep_unpaused(chunks: &Chunks, missing: MissingChunks) -> Result<MissingChunks, ChunkError> {
+    let mut unpaused = MissingChunks::new();
+    for chunk @ (hash, _) in missing {
+        if !is_large(&chunk) || (!chunks.index.is_moving(&hash)? && Pieces(chunks).forms(&hash)?.is_empty()) {
+            unpaused.push(chunk);
+        }
+    }
+    Ok(unpaused)
 }
 
 /// Returns the chunks that have arrived meanwhile, and the others.

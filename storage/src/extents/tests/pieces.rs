@@ -146,6 +146,24 @@ async fn a_conversion_pauses_before_the_disk_is_full_while_an_assignee_is_down()
     }
 }
 
+/// After a loss, no chunk counts as moving, so there is no second search.
+#[tokio::test(start_paused = true)]
+async fn a_paused_conversion_still_repairs_chunks_without_a_former_form() {
+    let node = node_that_converts_nearly_full(Loss::Machine);
+    let chunks = &node.stores.chunks;
+    chunks.index.bulk_room().set_silent_assignee(true);
+    let repair = tokio::spawn(node.repair_task(Duration::ZERO));
+    sleep(Duration::from_secs(120)).await;
+    let is_missing = |hash: &Hash| !Pieces(chunks).has_sufficient(hash).unwrap();
+    let damaged = node.files.concat().into_iter().rfind(is_missing).unwrap();
+    let former = Pieces(chunks).get_all(&damaged).unwrap().remove(0);
+    node.fixture.damage(&former.head().encode());
+    chunks.suspect(&damaged).unwrap();
+    sleep(Duration::from_secs(120)).await;
+    assert!(!is_missing(&damaged) && chunks.missing_count() > 5, "{}", chunks.missing_count());
+    repair.abort();
+}
+
 #[tokio::test(start_paused = true)]
 async fn rot_is_repaired_while_a_conversion_waits() {
     let node = node_that_converts_nearly_full(Loss::None);
