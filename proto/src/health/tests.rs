@@ -162,8 +162,10 @@ fn content_out_of_reach() {
     node(&mut lab, 1).spread = Some(spread.clone());
     node(&mut lab, 2).missing_chunks = 1;
     assert!(!may_lack_content(&lab), "one of two copies");
+    says(&lab, "degraded: 1 chunk has too few copies: node 2 (pc2) fetches from the others");
     node(&mut lab, 3).missing_chunks = 1;
-    assert!(may_lack_content(&lab) && !Health::of(&lab).is_healthy);
+    says(&lab, "degraded: 2 chunks have too few copies: large files may be unreadable");
+    lacking.push(lab.clone());
     (2..=3).for_each(|id| node(&mut lab, id).missing_chunks = 0);
     node(&mut lab, 1).spread = Some(SpreadReport { unheard_shards: 9, ..spread });
     says(

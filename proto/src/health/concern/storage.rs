@@ -171,10 +171,22 @@ fn chunks(state: &ClusterState<'_>) -> Option<Concern> {
         _ if !is_any_complete && state.has_leader => {
             format!("no node has all chunks. If this persists, {WAY_BACK_FOR_CONTENT}")
         }
+        _ if state.has_leader && exceeds_spare_copies(&ids, state) => format!(
+            "large files may be unreadable, if {} lack the same ones. If this persists, {WAY_BACK_FOR_CONTENT}",
+            state.names.nodes(&ids)
+        ),
         (_, 1) => format!("{} fetches from the others", state.names.nodes(&ids)),
         _ => format!("{} fetch from the others", state.names.nodes(&ids)),
     };
     Some(Concern::problem(About::Chunks, what, next))
+}
+
+/// Whether more of these nodes are assignees than a chunk can do without.
+fn exceeds_spare_copies(ids: &[u64], state: &ClusterState<'_>) -> bool {
+    state.best.spread.as_ref().is_some_and(|spread| {
+        let lacking = ids.iter().filter(|id| spread.assignees.contains(id)).count();
+        spread.scheme().survives().is_some_and(|spare| lacking > spare)
+    })
 }
 
 /// What to do if some of these nodes were assigned more than their space.
