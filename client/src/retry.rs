@@ -130,6 +130,8 @@ pub(crate) struct RetryBudget<'a> {
     pub(crate) uncertain: bool,
     /// The request changes nothing, so that a lost answer leaves no doubt.
     pub(crate) only_asks: bool,
+    /// After a refusal, the caller finds out for itself what became of an attempt that is in doubt.
+    pub(crate) checks_refusals: bool,
 }
 
 impl<'a> RetryBudget<'a> {
@@ -156,6 +158,7 @@ impl<'a> RetryBudget<'a> {
             working: None,
             uncertain: false,
             only_asks: false,
+            checks_refusals: false,
         }
     }
 
@@ -327,7 +330,8 @@ impl<'a> RetryBudget<'a> {
         // a node of another cluster and "too old to tell" say nothing of an attempt that is in doubt.
         let knows = matches!(failure.code(), Code::Condition | Code::NotFound | Code::Invalid)
             || failure.refusal != 0
-            || failure.mount_refusal != 0;
+            || failure.mount_refusal != 0
+            || (self.checks_refusals && failure.code() == Code::Refused);
         if self.is_in_doubt() && !knows {
             return AskError::Unknown { doing: self.doing.clone(), last: failure.message };
         }

@@ -3,7 +3,7 @@
 use gossamer_proto::history::LONG_KEEP_MS;
 use gossamer_proto::level::{self, Wish};
 use gossamer_proto::setting::{Setting, SettingError, TextSetting};
-use gossamer_proto::v1::{Configure, Configured, ReadSettings, SettingValue, SettingValues, task};
+use gossamer_proto::v1::{Code, Configure, Configured, ReadSettings, SettingValue, SettingValues, task};
 
 use crate::Client;
 use crate::kind::Kind;
@@ -101,7 +101,20 @@ impl Client {
         let mut budget = self.budget(&*self.0.progress, format!("set {key}"));
         let operation = Some(self.operation(&mut budget).await?);
         let configure = Configure { operation, key: key.to_owned(), ..change };
-        self.ask_for::<Configured>(task::Kind::Configure(configure), &mut budget).await?;
-        Ok(())
+        let is_copies = key == Setting::Copies.key();
+        let wanted = configure.value;
+        budget.checks_refusals = is_copies;
+        let answered = self.ask_for::<Configured>(task::Kind::Configure(configure), &mut budget).await;
+        let Err(error) = answered else { return Ok(()) };
+        if is_copies && budget.uncertain && error.code() == Some(Code::Refused) {
+            // An earlier attempt has had no effect if the setting has another value.
+            let differs = |info: &SettingInfo| info.key == key && info.value != wanted;
+            let is_unchanged = Box::pin(self.settings()).await.is_ok_and(|all| all.iter().any(differs));
+            if !is_unchanged {
+                let last = "the answer was lost, and a second attempt was refused".to_owned();
+                return Err(AskError::Unknown { doing: format!("set {key}"), last }.into());
+            }
+        }
+        Err(error.into())
     }
 }

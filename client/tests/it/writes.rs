@@ -217,6 +217,19 @@ async fn doubt() {
     assert_eq!(error.kind(), Kind::Unknown, "{error}");
 }
 
+/// The fake has `copies all`, so only a change to that may have happened.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_refused_change_of_copies_is_in_doubt_only_if_the_setting_has_that_value() {
+    let fake = Fake::start().await;
+    let client = fake.client();
+    for (copies, kind) in [(3, Kind::Refused), (0, Kind::Unknown)] {
+        let refused = Failure::new(Code::Refused, "too few machines; nothing was changed");
+        fake.state().failures.extend([Failure::new(Code::Unknown, "the leader died"), refused]);
+        let error = client.configure("copies", copies).await.unwrap_err();
+        assert_eq!(error.kind(), kind, "{error}");
+    }
+}
+
 /// A transaction sends the lost chunks of each of its files again, and keeps its operation while an attempt is in doubt.
 #[tokio::test(flavor = "multi_thread")]
 async fn transactions_are_repeated_safely() {

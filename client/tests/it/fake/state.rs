@@ -179,6 +179,10 @@ impl ClusterState {
                 let record = self.files.remove(&delete.name).ok_or_else(not_found)?;
                 outcome::Kind::Deleted(v1::Deleted { version: record.version, ..Default::default() })
             }
+            task::Kind::ReadSettings(_) => {
+                let copies = v1::SettingValue { key: "copies".to_owned(), ..Default::default() };
+                outcome::Kind::Settings(v1::SettingValues { settings: vec![copies] })
+            }
             task::Kind::Mark(_) => outcome::Kind::Marked(v1::Marked { index: self.version }),
             task::Kind::Read(read) => {
                 self.is_down = false;
