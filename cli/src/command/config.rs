@@ -67,12 +67,15 @@ async fn set(common: &Common, key: &str, value: &str, yes: bool) -> Result<(), F
     }
     let number = settings::parse_number(setting, value)?;
     let client = client(common).await?;
-    match setting {
-        Setting::Copies => copies::confirm_change(common, &client, number, yes).await?,
-        Setting::Keep if !yes => keep::confirm_for_cluster(&client, number).await?,
-        _ => {}
+    if setting == Setting::Keep && !yes {
+        keep::confirm_for_cluster(&client, number).await?;
     }
+    let consequences = match setting {
+        Setting::Copies => copies::confirm_change(common, &client, number, yes).await?,
+        _ => Vec::new(),
+    };
     client.configure(key, number).await?;
+    consequences.iter().for_each(|line| show::tell!("{line}"));
     let info = SettingInfo {
         key: key.to_owned(),
         value: number,
@@ -89,10 +92,12 @@ async fn reset(common: &Common, setting: Setting, yes: bool) -> Result<(), Failu
         let default_ms = read_one(&client, setting).await?.default_value;
         keep::confirm_for_cluster(&client, default_ms.unwrap_or_else(|| setting.default_value())).await?;
     }
-    if setting == Setting::Copies {
-        copies::confirm_change(common, &client, setting.default_value(), yes).await?;
-    }
+    let consequences = match setting {
+        Setting::Copies => copies::confirm_change(common, &client, setting.default_value(), yes).await?,
+        _ => Vec::new(),
+    };
     client.reset_setting(setting).await?;
+    consequences.iter().for_each(|line| show::tell!("{line}"));
     print_changed(common, &Row::of(read_one(&client, setting).await?))
 }
 

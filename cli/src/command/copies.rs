@@ -27,22 +27,22 @@ struct Drained {
     drained: bool,
 }
 
-/// Tells what this value of the setting `copies` means, and asks the user unless `yes` is given or nothing gets less safe.
+/// Tells what this value of the setting `copies` means, and asks the user. If `yes` is given or nothing gets less safe, returns those
+/// lines instead, to be told once the leader has accepted the change.
 pub(super) async fn confirm_change(
     common: &Common,
     client: &Client,
     value: u64,
     yes: bool,
-) -> Result<(), Failure> {
+) -> Result<Vec<String>, Failure> {
     let change = Box::pin(CopiesChange::plan(client, value)).await?;
     let question = if yes { None } else { change.question()? };
-    if question.is_some() || !common.quiet {
-        change.consequences().iter().for_each(|line| tell!("{line}"));
-    }
-    match question {
-        Some(question) => question::confirm(&question).await,
-        None => Ok(()),
-    }
+    let Some(question) = question else {
+        return Ok(if common.quiet { Vec::new() } else { change.consequences() });
+    };
+    change.consequences().iter().for_each(|line| tell!("{line}"));
+    question::confirm(&question).await?;
+    Ok(Vec::new())
 }
 
 /// Whether some content of large files is only on machines that do not answer.

@@ -21,7 +21,7 @@ pub(in crate::lead) async fn check_copies(lead: &Lead, value: u64, term: u64) ->
         return Ok(());
     }
     if copies != Copies::All {
-        return check_room(&basis, copies, "the cluster has");
+        return check_room(lead, &basis, copies, "the cluster has");
     }
     let used_bytes = basis.census.used_bytes.ok_or(Unplaced::Changing)?;
     let obstacle = |node: &PlacedNode| {
@@ -41,10 +41,26 @@ pub(in crate::lead) async fn check_copies(lead: &Lead, value: u64, term: u64) ->
     basis.nodes.iter().find_map(obstacle).map_or(Ok(()), |why| Err(Unplaced::Refused(why)))
 }
 
-fn check_room(Basis { census, nodes, .. }: &Basis, copies: Copies, has: &str) -> Result<(), Unplaced> {
+fn check_room(
+    lead: &Lead,
+    Basis { census, nodes, .. }: &Basis,
+    copies: Copies,
+    has: &str,
+) -> Result<(), Unplaced> {
     check_machines(copies, nodes).map_err(|error| match error {
         Unplaceable::Machines { needed, found, .. } => {
-            Unplaced::Refused(format!("{copies} copies need {needed} machines for data, and {has} {found}"))
+            let is_counted = |id: u64| nodes.iter().any(|node| node.id == id && node.takes_shards());
+            let silent =
+                census.members.iter().copied().filter(|id| census.is_silent(*id) && !is_counted(*id));
+            let names: Vec<String> = silent.map(|id| lead.node.spread.name_of(id)).collect();
+            let advice = if names.is_empty() {
+                String::new()
+            } else {
+                format!(" running: start {}", names.join(", "))
+            };
+            Unplaced::Refused(format!(
+                "`copies {copies}` needs {needed} machines for data, and {has} {found}{advice}"
+            ))
         }
         Unplaceable::Zones(_) => Unplaced::Refused(error.to_string()),
     })?;
@@ -89,7 +105,7 @@ async fn set_draining(lead: &Lead, task: v1::DrainNode, term: u64) -> Result<u64
         (Duty::Draining, false) | (_, true) => {}
         (_, false) => {
             node.set_duty(Duty::Draining);
-            check_room(&basis, copies, "the rest of the cluster has")?;
+            check_room(lead, &basis, copies, "the rest of the cluster has")?;
         }
     }
     place(lead, &basis, term).await

@@ -22,6 +22,8 @@ pub struct CopiesChange {
     used_bytes: u64,
     /// Whether the cluster may have further machines.
     is_incomplete: bool,
+    /// Whether some members do not count because they do not answer.
+    has_silent_members: bool,
 }
 
 impl CopiesChange {
@@ -38,7 +40,10 @@ impl CopiesChange {
         let shares = reports.iter().filter_map(|report| report.share.as_ref());
         let assigned_bytes = shares.map(|share| share.assigned_bytes).max().unwrap_or(0);
         let spread = best_informed(description).and_then(|best| best.spread.as_ref());
+        let members =
+            best_informed(description).map_or(0, |best| best.voters.len()) + replicas(description).len();
         CopiesChange {
+            has_silent_members: reports.len() < members,
             before,
             after,
             nodes: reports.into_iter().filter_map(place).collect(),
@@ -65,7 +70,7 @@ impl CopiesChange {
                 "no machine has a large file by itself: it takes {data} to read or rescue one"
             ));
         }
-        if self.used_bytes > 0 {
+        if (1..=self.measure_capacity(self.after)).contains(&self.used_bytes) {
             lines.push(format!(
                 "{} of large files are converted in the background",
                 size::bytes(self.used_bytes)
@@ -90,7 +95,8 @@ impl CopiesChange {
         if !self.is_incomplete
             && let Err(why) = check_machines(self.after, &self.nodes)
         {
-            return Err(Error::new(Kind::Refused, format!("{why}; nothing was changed")));
+            let advice = if self.has_silent_members { "; start the unreachable machines" } else { "" };
+            return Err(Error::new(Kind::Refused, format!("{why}{advice}; nothing was changed")));
         }
         Ok(Some(format!("{what}, so that losing {fatal} machines at once loses most of them")))
     }
@@ -156,7 +162,7 @@ mod tests {
     use super::*;
 
     /// Machines with so many TiB, each of which stores half a TiB.
-    fn plan(tebibytes: &[u64], before: &str, after: &str) -> CopiesChange {
+    fn describe_cluster(tebibytes: &[u64]) -> Description {
         let state = |(id, tebibytes): (u64, &u64)| {
             let share = ShareReport {
                 space_bytes: tebibytes << 40,
@@ -170,8 +176,11 @@ mod tests {
         for report in nodes.iter_mut().filter_map(|node| node.report.as_mut()) {
             report.voters = (1..=tebibytes.len() as u64).collect();
         }
-        let description = Description { cluster_id: vec![7; 16].into(), nodes, ..Description::default() };
-        CopiesChange::of(&description, before.parse().unwrap(), after.parse().unwrap())
+        Description { cluster_id: vec![7; 16].into(), nodes, ..Description::default() }
+    }
+
+    fn plan(tebibytes: &[u64], before: &str, after: &str) -> CopiesChange {
+        CopiesChange::of(&describe_cluster(tebibytes), before.parse().unwrap(), after.parse().unwrap())
     }
 
     #[test]
@@ -221,5 +230,20 @@ mod tests {
             );
         }
         assert_eq!(plan(&[8; 4], "all", "3+2").question().unwrap_err().kind, Kind::Refused);
+    }
+
+    #[test]
+    fn a_machine_that_is_down_has_to_be_started() {
+        let mut description = describe_cluster(&[8; 3]);
+        description.nodes[2].connected = false;
+        let change = CopiesChange::of(&description, Copies::All, Copies::Parity { data: 2, parity: 1 });
+        let refusal = change.question().unwrap_err().to_string();
+        assert!(refusal.contains("start the unreachable machines"), "{refusal}");
+    }
+
+    #[test]
+    fn files_that_do_not_fit_are_not_converted() {
+        let change = CopiesChange { used_bytes: 15 << 40, ..plan(&[8; 3], "2+1", "2") };
+        assert_eq!(change.consequences().len(), 2);
     }
 }
