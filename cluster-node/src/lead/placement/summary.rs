@@ -1,6 +1,7 @@
 //! How much fits, what may fail next, and how long a rebuild takes.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use gossamer_proto::placement::{
     Copies, Quorum, SHARDS, Shard, are_zones_too_uneven, capacity_bytes, for_uploads,
@@ -13,6 +14,9 @@ use crate::spread::Census;
 
 /// For so many of the largest nodes it is worked out whether the others could take their shards.
 const LARGEST_NODES: usize = 8;
+/// A conversion starts slowly. Its rate counts once the bytes divided by this are done, or after [`RATE_SAMPLE_TIME`].
+const RATE_SAMPLE_DIVISOR: u64 = 10;
+const RATE_SAMPLE_TIME: Duration = Duration::from_secs(300);
 
 /// What is remembered between two summaries.
 #[derive(Default)]
@@ -67,9 +71,9 @@ impl Summaries {
         })
     }
 
-    /// The time that the slowest node needs, at its mean rate so far.
+    /// The time that the slowest node needs, at its mean rate so far. 0 while the rate of some node is not known.
     fn converting_ms(&mut self, placement: &Placement, census: &Census) -> u64 {
-        let mut longest = 0;
+        let mut longest = Some(0);
         for (node, report) in &census.reports {
             let left = count_unconverted(report);
             if left == 0 {
@@ -80,12 +84,11 @@ impl Summaries {
                     *since = Instant::now();
                     *before = left;
                 }
-                let ms =
-                    (since.elapsed().as_millis() * u128::from(left)).checked_div((*before - left).into());
-                longest = longest.max(ms.unwrap_or(0));
+                let estimate = estimate_ms(since.elapsed(), *before - left, left);
+                longest = longest.zip(estimate).map(|(longest, ms)| u64::max(longest, ms));
             }
         }
-        longest.try_into().unwrap_or(u64::MAX)
+        longest.unwrap_or(0)
     }
 
     fn rebuild_ms(&mut self, census: &Census) -> u64 {
@@ -104,6 +107,15 @@ impl Summaries {
             });
         times.max().map_or(0, |ms| ms.try_into().unwrap_or(u64::MAX))
     }
+}
+
+/// Returns the time that the bytes which are left will take. `None` until the rate means something.
+fn estimate_ms(elapsed: Duration, done_bytes: u64, left_bytes: u64) -> Option<u64> {
+    if elapsed < RATE_SAMPLE_TIME && done_bytes < (done_bytes + left_bytes) / RATE_SAMPLE_DIVISOR {
+        return None;
+    }
+    let ms = (elapsed.as_millis() * u128::from(left_bytes)).checked_div(done_bytes.into())?;
+    Some(ms.try_into().unwrap_or(u64::MAX))
 }
 
 /// Fewer than K machines cannot read their pieces, so they hold only what fits in whole copies.
@@ -207,5 +219,12 @@ mod tests {
             ))
         };
         assert_eq!([measure(1), measure(3)], [1 << 30, 2 << 30]);
+    }
+
+    #[test]
+    fn the_time_left_is_unknown_until_the_rate_means_something() {
+        let estimate = |seconds, done| estimate_ms(Duration::from_secs(seconds), done, 1000 - done);
+        assert_eq!([estimate(2, 1), estimate(600, 0)], [None, None]);
+        assert_eq!([estimate(2, 200), estimate(600, 10)], [Some(8000), Some(59_400_000)]);
     }
 }
