@@ -12,7 +12,7 @@ use gossamer_proto::size;
 use gossamer_proto::v1::{Code, Failure, Retained, RoomQuestion, RoomUse};
 use tokio::time::Instant;
 
-use super::Spread;
+use super::{Spread, describe_copies};
 
 /// How long a census or a measurement decides about refusals, however many uploads come meanwhile.
 const REFUSAL_TTL: Duration = Duration::from_millis(500);
@@ -109,11 +109,11 @@ impl Spread {
         }
         let placement = self.stores.catalogue.placement();
         let why = format!(
-            "{} are needed, and {} of {} are free with {} copies; delete files or snapshots (this still works), or add a machine or a disk",
+            "{} are needed, and {} of {} are free with {}; delete files or snapshots (this still works), or add a machine or a disk",
             size::bytes(bytes),
             size::bytes(bytes.saturating_sub(lacking)),
             size::bytes(for_uploads(placement.capacity_bytes())),
-            placement.scheme()
+            describe_copies(placement.scheme())
         );
         Err(Failure::new(Code::NoSpace, why))
     }

@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use gossamer_proto::placement::{Quorum, Shard};
+use gossamer_proto::placement::{Copies, Quorum, Shard};
 pub(crate) use gossamer_proto::report::outage::is_arbiter;
 use gossamer_proto::v1::peer_client::PeerClient;
 use gossamer_proto::v1::{self, Code, Failure, NodeReport, Placement, ShareReport, SpreadReport};
@@ -168,6 +168,11 @@ pub(crate) fn list_substitutes(placement: &Placement, leader: u64, shard: Shard)
         (*node != leader, position(*node).unwrap_or(usize::MAX), placement.is_arbiter(*node))
     });
     nodes
+}
+
+/// Such as `3 copies` or `2+1 pieces`.
+pub(crate) fn describe_copies(copies: Copies) -> String {
+    format!("{copies} {}", if copies.has_parity() { "pieces" } else { "copies" })
 }
 
 /// How many chunks the node of this report lacks that a voter has to hold. With `copies N`, those are only the common ones.

@@ -133,7 +133,7 @@ fn facts(status: &Status, exact: bool) -> Vec<String> {
         (Some(id), [Machine { name: Some(name), .. }]) => format!("node {id} ({name})"),
         (Some(id), _) => status.names.node(id),
     };
-    let which = if status.space.is_some() { "the fullest" } else { "each" };
+    let which = if status.is_spread || status.space.is_some() { "the fullest" } else { "each" };
     let mut lines = vec![
         format!("  leader    {leader}"),
         format!(

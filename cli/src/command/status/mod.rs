@@ -115,6 +115,9 @@ pub(in crate::command) struct Status {
     /// Whether the set of voters is changing: some leave while others join.
     #[serde(skip)]
     changing: bool,
+    /// Whether the nodes store different chunks. Unlike `space`, this is also known without a leader.
+    #[serde(skip)]
+    is_spread: bool,
 }
 
 /// A concern in JSON. Fields are only ever added.
@@ -265,6 +268,7 @@ impl Status {
             concerns: health.concerns,
             here: health.voters_heard,
             changing: best.is_some_and(|report| report.joint),
+            is_spread: live.iter().filter_map(|report| report.share.as_ref()).any(|share| share.is_spread),
         }
     }
 }

@@ -1,6 +1,8 @@
 //! Tests of what status says of clusters in all conditions, and that it fits a screen.
 
-use gossamer_proto::v1::{Barred, Description, FolderReport, Former, NodeReport, NodeState, Redundancy};
+use gossamer_proto::v1::{
+    Barred, Description, FolderReport, Former, NodeReport, NodeState, Redundancy, ShareReport,
+};
 
 use super::Status;
 use super::lines::{lines, summary};
@@ -52,6 +54,15 @@ fn report(description: &mut Description, id: usize) -> &mut NodeReport {
 #[track_caller]
 fn first(description: &Description, expected: &str) {
     assert_eq!(summary(&Status::of(description, false)).0, expected);
+}
+
+#[test]
+fn spread_files_are_not_on_each_node_without_a_leader() {
+    let mut lab = cluster(3);
+    let node = report(&mut lab, 1);
+    (node.leading, node.share) = (false, Some(ShareReport { is_spread: true, ..ShareReport::default() }));
+    let said = lines(&Status::of(&lab, false), false).concat();
+    assert!(said.contains("stored on the fullest node"), "{said}");
 }
 
 /// The page says the same as the first line, in words for everybody, and what to do.

@@ -235,7 +235,9 @@ async fn end_gathering(
 }
 
 async fn propose(lead: &Lead, placement: Placement, term: u64) -> Result<u64, Unplaced> {
-    tracing::info!(copies = %placement.scheme(), shards = ?placement.shard_counts(), "changing the placement");
+    // On the way back to `all`, the table only says where new files go first.
+    let copies = if placement.is_gathering { Copies::All } else { placement.scheme() };
+    tracing::info!(%copies, shards = ?placement.shard_counts(), "changing the placement");
     match lead.propose(command::Kind::SetPlacement(placement), term).await? {
         Applied::Configured => Ok(lead.node.catalogue.placement().index),
         _ => Err(Unplaced::Changing),

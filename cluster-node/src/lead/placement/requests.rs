@@ -8,6 +8,7 @@ use tokio::time::sleep;
 
 use super::{Basis, Unplaced, place, read_setting};
 use crate::lead::Lead;
+use crate::spread::describe_copies;
 use crate::steal::answer::Answer;
 
 /// How often the nodes are asked before a removal is refused. Under load, some chunks are always on their way.
@@ -68,7 +69,8 @@ fn check_room(
     if capacity < used {
         let (used, capacity) = (size::bytes(used), size::bytes(capacity));
         return Err(Unplaced::Refused(format!(
-            "{used} are stored, and with {copies} copies {has} space for {capacity}"
+            "{used} are stored, and with {} {has} space for {capacity}",
+            describe_copies(copies)
         )));
     }
     Ok(())
