@@ -2,91 +2,32 @@
 //! checked against them: writes when they are applied, reads after the read barrier.
 //!
 //! The cost of a check grows with the depth of the name, but hardly with the number of keys and grants.
+//!
+//! # Layout
+//! - this file: all keys, and their rights for a name; `key`: one key; `requester`: which commands a requester may have applied
+
+mod key;
+mod requester;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Bound;
 use std::sync::Arc;
 
 use gossamer_records::name::internal;
 use gossamer_records::password::{self, Protocol};
-use gossamer_records::rights::{
-    self, ANONYMOUS, ANONYMOUS_NAME, EVERYTHING, GUESTS, GUESTS_NAME, MEMBER, Rights,
-};
-use gossamer_records::v1::{self, command::Kind, history_change, subscription::Target};
-use gossamer_records::{group, level, link, subscription};
+use gossamer_records::rights::{ANONYMOUS, ANONYMOUS_NAME, EVERYTHING, GUESTS, GUESTS_NAME, MEMBER, Rights};
+use gossamer_records::v1::{self, command::Kind, subscription::Target};
+use gossamer_records::{level, subscription};
 
+pub use self::key::ClientKey;
+use self::requester::Requester;
 use super::key_groups::{GroupGrants, Groups};
-use super::links::{self, GuardedLink};
+use super::links::GuardedLink;
 use super::makers::Makers;
 use super::reasons::Reasons;
 pub use super::rows::client_key::Sleep;
 use super::rows::{client_key, globals};
-use super::users::{UserRows, Users};
+use super::users::UserRows;
 use crate::kv::backend::{Backend, BackendError, prefix_end};
-
-/// The key of a person or program.
-#[derive(Clone, Default, PartialEq)]
-pub struct ClientKey {
-    /// Name, public key, greeting and end date. The grants are left out.
-    pub record: v1::AddKey,
-    /// The key's rights, by scope.
-    pub grants: BTreeMap<String, Rights>,
-    /// Those of its scopes in which a link allows nothing, because its file or folder has left that name.
-    pub asleep: BTreeMap<String, Sleep>,
-    /// Its password and child keys.
-    pub logins: v1::Logins,
-}
-
-impl ClientKey {
-    /// Whether it is the key of a link.
-    pub fn is_link(&self) -> bool {
-        link::id_of(&self.record.name).is_some()
-    }
-
-    /// Whether it is a [user](gossamer_records::user).
-    pub fn is_user(&self) -> bool {
-        self.record.user.is_some()
-    }
-
-    /// Whether it is a [group].
-    pub fn is_group(&self) -> bool {
-        group::is_name(&self.record.name)
-    }
-
-    /// Returns the number of the key with which it ends, or [`MEMBER`].
-    pub fn maker(&self) -> u64 {
-        self.record.link.as_ref().map_or(self.record.maker, |terms| terms.maker)
-    }
-
-    /// Returns its oldest password for a protocol.
-    pub(super) fn password(&self, protocol: Protocol) -> Option<&v1::ChildKey> {
-        self.logins.children.iter().find(|child| child.kind() == protocol.kind())
-    }
-
-    /// Returns the files and folders that it reads as a link.
-    pub(super) fn linked_names(&self) -> impl Iterator<Item = &String> {
-        let grants = self.grants.iter().take_while(|_| self.is_link());
-        grants
-            .filter(|(scope, rights)| *scope != EVERYTHING && **rights == Rights::READ)
-            .map(|(scope, _)| scope)
-    }
-
-    /// Returns its own grants that hold for a file, or everywhere in a scope.
-    pub(super) fn list_grants_around<'a>(&'a self, name: &'a str) -> impl Iterator<Item = (&'a str, Rights)> {
-        let awake = rights::scopes_of(name).filter(|scope| !self.asleep.contains_key(*scope));
-        awake.filter_map(|scope| Some((scope, *self.grants.get(scope)?)))
-    }
-
-    /// Returns its own grants whose scopes begin with `prefix`, sorted.
-    fn list_grants_below<'a>(&'a self, prefix: &str) -> impl Iterator<Item = (&'a str, Rights)> {
-        let from: (Bound<&str>, Bound<&str>) = (Bound::Included(prefix), Bound::Unbounded);
-        let grants =
-            self.grants.range::<str, _>(from).take_while(move |(scope, _)| scope.starts_with(prefix));
-        grants
-            .filter(|(scope, _)| !self.asleep.contains_key(*scope))
-            .map(|(scope, rights)| (scope.as_str(), *rights))
-    }
-}
 
 /// What is missing for a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -297,127 +238,12 @@ impl ClientKeys {
 
     /// Checks that a requester may have this command applied.
     pub fn judge(&self, by: u64, kind: &Kind) -> Result<(), Missing> {
-        if by == MEMBER {
-            return Ok(());
-        }
-        if let Some(link) = GuardedLink::find(self, by) {
-            return link.judge(kind);
-        }
-        let owns = |scope: &str| self.check(by, Rights::OWN, scope);
-        let has_made = |name: &str| {
-            self.named(name)
-                .and_then(|(number, _)| GuardedLink::find(self, number))
-                .is_some_and(|link| link.is_made_by(by))
-        };
-        let owns_key = |name: &str| match self.named(name) {
-            // The refusal names no scope, because the requester may not know where else the key has rights.
-            // Whoever ends a key ends its memberships, and those of a group are not the business of the owners of its folders.
-            Some((_, key)) if key.is_group() || key.record.memberships.is_some() => owns(EVERYTHING),
-            Some((_, key)) if !key.grants.is_empty() => {
-                let owns_all = key.grants.keys().try_for_each(|scope| owns(scope));
-                owns_all.map_err(|_| Missing::Rights(Rights::OWN, EVERYTHING.to_owned()))
-            }
-            _ => owns(EVERYTHING),
-        };
-        match kind {
-            // Whatever a user gave away would escape its policies.
-            Kind::AddKey(_)
-            | Kind::GrantKey(_)
-            | Kind::EndKey(_)
-            | Kind::AdoptKey(_)
-            | Kind::ChangeGroup(_)
-            | Kind::ChangeLogin(_)
-            | Kind::Subscribe(_)
-                if Users(self).contain(by) =>
-            {
-                Err(Missing::Token)
-            }
-            Kind::Users(change) => Users(self).judge(by, change),
-            Kind::Put(put) => self.check(by, rights::to_write(&put.name), &put.name),
-            Kind::Commit(commit) => self.check(by, rights::to_write(&commit.name), &commit.name),
-            Kind::Remove(remove) => self.check(by, rights::to_write(&remove.name), &remove.name),
-            Kind::Transaction(transaction) => {
-                transaction.read_names().try_for_each(|name| self.check(by, Rights::READ, name))?;
-                let mut changes = transaction.changes.iter().filter_map(|change| change.kind.as_ref());
-                changes.try_for_each(|change| self.judge(by, change))
-            }
-            Kind::CopyFile(copy) => self.check_copy(by, &copy.from, &copy.to, copy.remove),
-            Kind::ChangeGroup(_) => owns(EVERYTHING),
-            Kind::AddKey(add) if add.memberships.is_some() => owns(EVERYTHING),
-            Kind::AddKey(add) if add.link.is_some() => links::check_maker(self, by, &add.grants),
-            Kind::GrantKey(grant) if has_made(&grant.name) => links::check_maker(self, by, &grant.grants),
-            Kind::EndKey(end) if self.named(&end.name).is_some_and(|(_, key)| key.maker() == by) => Ok(()),
-            Kind::AddKey(add) => add.grants.iter().try_for_each(|grant| owns(&grant.scope)),
-            // At low levels, guests have rights that are in no row until their first grant.
-            Kind::GrantKey(grant) if grant.name == GUESTS_NAME => owns(EVERYTHING),
-            Kind::GrantKey(grant) => {
-                grant.grants.iter().try_for_each(|grant| owns(&grant.scope))?;
-                grant.revoked.iter().try_for_each(|scope| owns(scope))
-            }
-            Kind::EndKey(end) => owns_key(&end.name),
-            Kind::AdoptKey(adopt) if adopt.maker.is_empty() => owns_key(&adopt.name),
-            Kind::AdoptKey(_) => Err(Missing::Token),
-            Kind::ChangeLogin(change) => self.judge_login(by, change),
-            Kind::Subscribe(subscribe) => {
-                let added = subscribe.subscription.as_ref();
-                added.map_or(Ok(()), |added| self.check_subscription(by, added))
-            }
-            Kind::Unsubscribe(end) => owns(subscription::scope(&end.prefix)),
-            Kind::History(change) => self.judge_history(by, change),
-            Kind::Mount(change) => self.judge_mount(by, change),
-            Kind::NoteProgress(_)
-            | Kind::AddQueueServer(_)
-            | Kind::ChangeAuthorities(_)
-            | Kind::SetPlacement(_)
-            | Kind::SetPartner(_)
-            | Kind::Backup(_)
-            | Kind::Alerts(_)
-            | Kind::Admit(_)
-            | Kind::Retire(_)
-            | Kind::SetSetting(_)
-            | Kind::ChangeToken(_)
-            | Kind::Mark(_)
-            | Kind::Collect(_)
-            | Kind::Expire(_) => Err(Missing::Token),
-        }
+        Requester { clients: self, by }.check_command(kind)
     }
 
     /// Checks that a requester may make this change of history. Apply decides about locks, and about temporary snapshots of others.
     pub fn judge_history(&self, by: u64, change: &v1::HistoryChange) -> Result<(), Missing> {
-        use history_change::Kind;
-        match &change.kind {
-            _ if by == MEMBER => Ok(()),
-            _ if !self.sees_history(by) || Protocol::of_requester(by).is_some() => Err(Missing::Token),
-            Some(Kind::AddSnapshot(add)) if add.name.is_empty() => self.check_prefix(by, &add.folder),
-            Some(Kind::RemoveSnapshot(remove)) if remove.name.is_empty() => Ok(()),
-            Some(Kind::RenewSnapshot(_)) | None => Ok(()),
-            Some(Kind::AddSnapshot(add)) => self.check(by, Rights::OWN, &add.folder),
-            Some(Kind::RemoveSnapshot(remove)) => self.check(by, Rights::OWN, &remove.folder),
-            Some(Kind::KeepSnapshot(keep)) => self.check(by, Rights::OWN, &keep.folder),
-            Some(Kind::SetSchedule(set)) => {
-                self.check(by, Rights::OWN, set.plan.as_ref().map_or("", |plan| &plan.folder))
-            }
-            Some(Kind::RemoveSchedule(remove)) => self.check(by, Rights::OWN, &remove.folder),
-            Some(Kind::TakeScheduled(_) | Kind::PruneScheduled(_)) => Err(Missing::Token),
-            Some(Kind::SetBucket(set)) => self.check(by, Rights::OWN, &format!("{}/", set.bucket)),
-            Some(Kind::SetQuota(_)) if Users(self).contain(by) => Ok(()),
-            Some(Kind::SetQuota(_)) => self.check(by, Rights::OWN, EVERYTHING),
-            Some(Kind::CountFiles(_)) => Err(Missing::Token),
-            Some(Kind::Purge(purge)) => self.check(by, Rights::OWN, &purge.scope),
-            Some(Kind::RemoveVersion(remove)) => self.check(by, Rights::OWN, &remove.name),
-            // A key could otherwise read an object by making it public.
-            Some(Kind::Amend(v1::Amend { name, change: Some(v1::amend::Change::Acl(_)), .. })) => {
-                self.check(by, Rights::WRITE, name).and_then(|()| self.check(by, Rights::READ, name))
-            }
-            Some(Kind::Amend(amend)) => self.check(by, Rights::WRITE, &amend.name),
-            Some(
-                Kind::DropLost(_)
-                | Kind::TrimUndo(_)
-                | Kind::ShortenUndo(_)
-                | Kind::TrimSnapshot(_)
-                | Kind::TrimTimeline(_),
-            ) => Err(Missing::Token),
-        }
+        Requester { clients: self, by }.check_history(change)
     }
 
     /// Returns the key with this name, and its number.

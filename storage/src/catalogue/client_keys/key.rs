@@ -1,0 +1,77 @@
+//! One key, as it is kept in memory.
+
+use std::collections::BTreeMap;
+use std::ops::Bound;
+
+use gossamer_records::password::Protocol;
+use gossamer_records::rights::{self, EVERYTHING, Rights};
+use gossamer_records::{group, link, v1};
+
+use super::Sleep;
+
+/// The key of a person or program.
+#[derive(Clone, Default, PartialEq)]
+pub struct ClientKey {
+    /// Name, public key, greeting and end date. The grants are left out.
+    pub record: v1::AddKey,
+    /// The key's rights, by scope.
+    pub grants: BTreeMap<String, Rights>,
+    /// Those of its scopes in which a link allows nothing, because its file or folder has left that name.
+    pub asleep: BTreeMap<String, Sleep>,
+    /// Its password and child keys.
+    pub logins: v1::Logins,
+}
+
+impl ClientKey {
+    /// Whether it is the key of a link.
+    pub fn is_link(&self) -> bool {
+        link::id_of(&self.record.name).is_some()
+    }
+
+    /// Whether it is a [user](gossamer_records::user).
+    pub fn is_user(&self) -> bool {
+        self.record.user.is_some()
+    }
+
+    /// Whether it is a [group].
+    pub fn is_group(&self) -> bool {
+        group::is_name(&self.record.name)
+    }
+
+    /// Returns the number of the key with which it ends, or [`MEMBER`].
+    pub fn maker(&self) -> u64 {
+        self.record.link.as_ref().map_or(self.record.maker, |terms| terms.maker)
+    }
+
+    /// Returns its oldest password for a protocol.
+    pub(in crate::catalogue) fn password(&self, protocol: Protocol) -> Option<&v1::ChildKey> {
+        self.logins.children.iter().find(|child| child.kind() == protocol.kind())
+    }
+
+    /// Returns the files and folders that it reads as a link.
+    pub(in crate::catalogue) fn linked_names(&self) -> impl Iterator<Item = &String> {
+        let grants = self.grants.iter().take_while(|_| self.is_link());
+        grants
+            .filter(|(scope, rights)| *scope != EVERYTHING && **rights == Rights::READ)
+            .map(|(scope, _)| scope)
+    }
+
+    /// Returns its own grants that hold for a file, or everywhere in a scope.
+    pub(in crate::catalogue) fn list_grants_around<'a>(
+        &'a self,
+        name: &'a str,
+    ) -> impl Iterator<Item = (&'a str, Rights)> {
+        let awake = rights::scopes_of(name).filter(|scope| !self.asleep.contains_key(*scope));
+        awake.filter_map(|scope| Some((scope, *self.grants.get(scope)?)))
+    }
+
+    /// Returns its own grants whose scopes begin with `prefix`, sorted.
+    pub(super) fn list_grants_below<'a>(&'a self, prefix: &str) -> impl Iterator<Item = (&'a str, Rights)> {
+        let from: (Bound<&str>, Bound<&str>) = (Bound::Included(prefix), Bound::Unbounded);
+        let grants =
+            self.grants.range::<str, _>(from).take_while(move |(scope, _)| scope.starts_with(prefix));
+        grants
+            .filter(|(scope, _)| !self.asleep.contains_key(*scope))
+            .map(|(scope, rights)| (scope.as_str(), *rights))
+    }
+}
