@@ -10,7 +10,7 @@ use crate::v1::AddKey;
 
 /// Begins the name of a group.
 pub const MARK: char = '@';
-/// Maximum number of groups of one key. Every check of its rights looks at all of them.
+/// Maximum number of groups of one key. A listing of its rights looks at all of them.
 pub const MAX_PER_KEY: usize = 32;
 /// Maximum number of members in one command, so that the row that notes it stays small.
 pub const MAX_MEMBERS_AT_ONCE: usize = 256;

@@ -3,7 +3,7 @@
 //! # Invariants
 //! - Only the keys of people and programs are members, each of at most [`MAX_PER_KEY`] groups, all of which exist.
 //! - A group has no credential and no maker, and makes nothing.
-//! - A check of rights makes one look-up for each folder above the name, however many groups the key has.
+//! - A check of rights makes one look-up for each folder above the name, and stops at the first group that gives a right.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -49,26 +49,61 @@ pub struct Plan {
     pub members: BTreeSet<u64>,
 }
 
-/// The grants of all groups: for each scope, the numbers of the groups in order, each with its rights.
+/// The grants of all groups, by scope.
 #[derive(Clone, Default, PartialEq)]
-pub(super) struct GroupGrants(BTreeMap<String, Vec<(u64, Rights)>>);
+pub(super) struct GroupGrants(BTreeMap<String, Vec<Holders>>);
+
+/// The groups that have the same rights in a scope. There are four kinds of rights, by which these are sorted.
+#[derive(Clone, PartialEq)]
+struct Holders {
+    rights: Rights,
+    /// Sorted, and not empty.
+    groups: Vec<u64>,
+}
+
+impl Holders {
+    /// Whether any of the sorted `groups` is among them.
+    fn include_any(&self, groups: &[u64]) -> bool {
+        let own = self.groups.as_slice();
+        let (fewer, more) = if own.len() < groups.len() { (own, groups) } else { (groups, own) };
+        fewer.iter().any(|group| more.binary_search(group).is_ok())
+    }
+}
 
 impl GroupGrants {
     pub(super) fn insert(&mut self, number: u64, group: &ClientKey) {
         for (scope, rights) in &group.grants {
-            let granted = self.0.entry(scope.clone()).or_default();
-            granted.insert(granted.partition_point(|(other, _)| *other < number), (number, *rights));
+            let all = self.0.entry(scope.clone()).or_default();
+            match all.binary_search_by_key(&rights.number(), |holders| holders.rights.number()) {
+                Ok(at) => {
+                    let groups = &mut all[at].groups;
+                    groups.insert(groups.partition_point(|other| *other < number), number);
+                }
+                Err(at) => all.insert(at, Holders { rights: *rights, groups: vec![number] }),
+            }
         }
     }
 
     pub(super) fn remove(&mut self, number: u64, group: &ClientKey) {
         for scope in group.grants.keys() {
-            let Some(granted) = self.0.get_mut(scope) else { continue };
-            granted.retain(|(other, _)| *other != number);
-            if granted.is_empty() {
+            let Some(all) = self.0.get_mut(scope) else { continue };
+            all.iter_mut().for_each(|holders| holders.groups.retain(|other| *other != number));
+            all.retain(|holders| !holders.groups.is_empty());
+            if all.is_empty() {
                 self.0.remove(scope);
             }
         }
+    }
+
+    /// Adds to `rights` what the `groups` were granted for exactly this scope. Groups that would add nothing are not looked at.
+    pub(super) fn add(&self, mut rights: Rights, scope: &str, groups: &[u64]) -> Rights {
+        let Some(all) = self.0.get(scope) else { return rights };
+        for holders in all {
+            if !rights.has(holders.rights) && holders.include_any(groups) {
+                rights = rights | holders.rights;
+            }
+        }
+        rights
     }
 
     /// Returns those of the `groups` that have a grant for exactly this scope, with their rights.
@@ -77,9 +112,9 @@ impl GroupGrants {
         scope: &str,
         groups: &'a [u64],
     ) -> impl Iterator<Item = (u64, Rights)> + use<'a> {
-        self.0.get(scope).into_iter().flat_map(move |granted| {
-            let find = move |group: &u64| granted.binary_search_by_key(group, |(number, _)| *number).ok();
-            groups.iter().filter_map(find).map(move |at| granted[at])
+        self.0.get(scope).into_iter().flatten().flat_map(move |holders| {
+            let held = groups.iter().filter(|group| holders.groups.binary_search(group).is_ok());
+            held.map(|group| (*group, holders.rights))
         })
     }
 }

@@ -32,7 +32,15 @@ impl<'a> Reasons<'a> {
         if key.is_user() && name != EVERYTHING && rights::topics_of(name).is_none() {
             return Rights::OWN;
         }
-        list_granted(self.0, key, name).fold(Rights::NONE, |all, reason| all | reason.rights)
+        let groups = key.record.group_numbers();
+        let mut sum = Rights::NONE;
+        for scope in rights::scopes_of(name) {
+            sum = sum | key.find_grant(scope).unwrap_or_default();
+            if !groups.is_empty() {
+                sum = self.0.group_grants.add(sum, scope, groups);
+            }
+        }
+        sum
     }
 
     /// Returns the reasons for all that a key may do in a scope and below it, sorted by place. A user has none, because policies decide.
@@ -64,13 +72,14 @@ fn list_granted<'a>(
     key: &'a ClientKey,
     place: &'a str,
 ) -> impl Iterator<Item = Reason<'a>> {
-    let own = key.list_grants_around(place);
-    let own = own.map(move |(scope, rights)| Reason { place, rights, scope, group: None });
-    let groups = key.record.group_numbers();
-    let scopes = (!groups.is_empty()).then(|| rights::scopes_of(place)).into_iter().flatten();
-    let shared = scopes.flat_map(move |scope| {
-        let granted = clients.group_grants.find(scope, groups);
-        granted.map(move |(group, rights)| Reason { place, rights, scope, group: Some(group) })
-    });
-    own.chain(shared)
+    rights::scopes_of(place).flat_map(move |scope| {
+        let own = key.find_grant(scope).map(|rights| Reason { place, rights, scope, group: None });
+        let shared = clients.group_grants.find(scope, key.record.group_numbers());
+        own.into_iter().chain(shared.map(move |(group, rights)| Reason {
+            place,
+            rights,
+            scope,
+            group: Some(group),
+        }))
+    })
 }

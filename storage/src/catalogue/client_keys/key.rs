@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 
 use gossamer_records::password::Protocol;
-use gossamer_records::rights::{self, EVERYTHING, Rights};
+use gossamer_records::rights::{EVERYTHING, Rights};
 use gossamer_records::{group, link, v1};
 
 use super::Sleep;
@@ -56,13 +56,9 @@ impl ClientKey {
             .map(|(scope, _)| scope)
     }
 
-    /// Returns its own grants that hold for a file, or everywhere in a scope.
-    pub(in crate::catalogue) fn list_grants_around<'a>(
-        &'a self,
-        name: &'a str,
-    ) -> impl Iterator<Item = (&'a str, Rights)> {
-        let awake = rights::scopes_of(name).filter(|scope| !self.asleep.contains_key(*scope));
-        awake.filter_map(|scope| Some((scope, *self.grants.get(scope)?)))
+    /// Returns its own grant for exactly this scope, unless that sleeps.
+    pub(in crate::catalogue) fn find_grant(&self, scope: &str) -> Option<Rights> {
+        self.grants.get(scope).copied().filter(|_| !self.asleep.contains_key(scope))
     }
 
     /// Returns its own grants whose scopes begin with `prefix`, sorted.
