@@ -147,7 +147,8 @@ pub(crate) enum GroupAction {
     Join(Members),
     /// Remove people or programs from a group
     #[command(after_help = "Example:\n  gossamer group leave family cora\n\n\
-        They keep their own rights, and those of their other groups. `gossamer access --key NAME` lists them.")]
+        They keep their own rights, and those of their other groups. `gossamer access --key NAME` lists them.\n\
+        Exit code 4 means that a member keeps rights that it gave itself as an owner.")]
     Leave(Members),
     /// Delete a group; its members lose its rights
     #[command(after_help = "Example:\n  gossamer group rm family")]

@@ -1,9 +1,9 @@
 //! `gossamer group`: groups and their members. `gossamer key grant` changes their rights.
 
-use gossamer_actions::rights::list_members;
+use gossamer_actions::rights::{Departure, list_members};
 use gossamer_actions::text::name::shown;
 use gossamer_client::groups::Groups;
-use gossamer_client::{Client, KeyInfo};
+use gossamer_client::{Client, KeyInfo, Kind};
 use gossamer_proto::group;
 use gossamer_proto::rights::Rights;
 use gossamer_proto::v1::GroupStep;
@@ -28,22 +28,37 @@ struct Row<'a> {
 pub(super) async fn run(common: &Common, action: GroupAction) -> Result<(), Failure> {
     let (step, name, members) = match action {
         GroupAction::Ls => return print(common, &own_client(common).await?, None).await,
-        GroupAction::Rm { group } => {
-            check_name(&group)?;
-            return Ok(own_client(common).await?.end_key(&group).await?);
-        }
+        GroupAction::Rm { group } => return remove(common, &group).await,
         GroupAction::Add { group, members } => (GroupStep::Add, group, members),
         GroupAction::Join(change) => (GroupStep::Join, change.group, change.members),
         GroupAction::Leave(change) => (GroupStep::Leave, change.group, change.members),
     };
     check_name(&name)?;
     let client = own_client(common).await?;
+    let keys = client.keys().await?;
     Groups(&client).change(step, &name, &members).await?;
     print(common, &client, Some(&name)).await?;
+    if step == GroupStep::Leave {
+        return check_departure(&client, &Departure::of_members(&keys, &name, members)).await;
+    }
     if step == GroupStep::Add && !common.quiet && !common.json {
         tell!("To give it rights: gossamer key grant {name} --read FOLDER/");
     }
     Ok(())
+}
+
+pub(super) async fn remove(common: &Common, group: &str) -> Result<(), Failure> {
+    check_name(group)?;
+    let client = own_client(common).await?;
+    let departure = Departure::of_all(&client.keys().await?, group);
+    client.end_key(group).await?;
+    check_departure(&client, &departure).await
+}
+
+/// Fails if somebody keeps what they have given themselves. The change holds all the same.
+pub(super) async fn check_departure(client: &Client, departure: &Departure) -> Result<(), Failure> {
+    let kept = departure.find_kept(client).await?;
+    if kept.is_empty() { Ok(()) } else { Err(Failure::lines(Kind::Condition.exit_code(), kept)) }
 }
 
 fn check_name(name: &str) -> Result<(), Failure> {

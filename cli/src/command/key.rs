@@ -4,7 +4,7 @@ use gossamer_actions::rights::{Remains, TypedRights, date, find_remaining_access
 use gossamer_actions::text::name::shown;
 use gossamer_client::{AskError, Client, KeyInfo, Kind};
 use gossamer_proto::rights::{GRANTS_AT_ONCE, GUESTS_NAME, Rights, is_login};
-use gossamer_proto::{hex, name};
+use gossamer_proto::{group, hex, name};
 use gossamer_world::World;
 use gossamer_world::text_file;
 use serde::Serialize;
@@ -94,6 +94,9 @@ pub(super) async fn run(common: &Common, action: KeyAction) -> Result<(), Failur
         }
         KeyAction::End { name, .. } if name == GUESTS_NAME => {
             Err(usage("to keep guests out: gossamer key grant @guests --revoke /"))
+        }
+        KeyAction::End { name, .. } if group::is_name(&name) => {
+            Box::pin(super::group::remove(common, &name)).await
         }
         KeyAction::End { name, yes } => Box::pin(end(common, &name, yes)).await,
     }

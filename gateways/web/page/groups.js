@@ -3,6 +3,7 @@
 import { ask as request } from './api.js';
 import { ask } from './dialog.js';
 import { el } from './elements.js';
+import { showRemaining } from './remaining.js';
 import { spelledField } from './spelling.js';
 
 /** @typedef {{name: string, holder: string, groups: string[]}} Key */
@@ -68,7 +69,7 @@ export function changeMembers(keys, name, done) {
       const leaving = present.filter((member) => !wanted.includes(member));
       const joining = wanted.filter((member) => !present.includes(member));
       try {
-        if (leaving.length) await request('POST', '/api/groups', { name, step: 'leave', members: leaving });
+        if (leaving.length) showRemaining('Some access remains', await request('POST', '/api/groups', { name, step: 'leave', members: leaving }));
         present = present.filter((member) => wanted.includes(member));
         if (joining.length) await request('POST', '/api/groups', { name, step: 'join', members: joining });
       } finally {

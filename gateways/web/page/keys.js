@@ -2,12 +2,13 @@
 
 import { ask as request } from './api.js';
 import { placeField } from './chooser.js';
-import { ask, field, open } from './dialog.js';
-import { coded, copyable, el } from './elements.js';
+import { ask, field } from './dialog.js';
+import { copyable, el } from './elements.js';
 import { last, moment } from './format.js';
 import { addGroup, changeMembers, listMembers } from './groups.js';
 import { invite } from './invite.js';
 import { describeLink } from './links.js';
+import { showRemaining } from './remaining.js';
 import { may, session } from './session.js';
 import { spelledField } from './spelling.js';
 
@@ -152,14 +153,6 @@ function change(key, done) {
       done();
     },
   });
-}
-
-/**
- * @param {string} title
- * @param {?{remaining: string[]}} answer to a change that was meant to end access
- */
-function showRemaining(title, answer) {
-  if (answer?.remaining) open(title, el('ul', { role: 'alert' }, answer.remaining.map((text) => el('li', {}, coded(text)))));
 }
 
 /**

@@ -1,14 +1,14 @@
 //! Groups and their members, as `gossamer group` has them. They are listed, granted rights and ended as keys are.
 
-use gossamer_actions::rights::spell_group;
+use gossamer_actions::rights::{Departure, spell_group};
 use gossamer_client::Client;
 use gossamer_client::groups::Groups;
 use gossamer_proto::transport::channel::Body;
 use gossamer_proto::v1::GroupStep;
-use hyper::{Response, StatusCode};
+use hyper::Response;
 use serde::Deserialize;
 
-use crate::answer::status;
+use crate::keys::answer_remaining;
 use crate::refusal::Refusal;
 
 #[derive(Deserialize)]
@@ -35,6 +35,9 @@ pub(crate) async fn change(client: &Client, request: GroupRequest) -> Result<Res
         Step::Join => GroupStep::Join,
         Step::Leave => GroupStep::Leave,
     };
-    Groups(client).change(step, &spell_group(&request.name), &request.members).await?;
-    Ok(status(StatusCode::NO_CONTENT))
+    let name = spell_group(&request.name);
+    let keys = client.keys().await?;
+    Groups(client).change(step, &name, &request.members).await?;
+    let leaving = if step == GroupStep::Leave { request.members } else { Vec::new() };
+    Ok(answer_remaining(Departure::of_members(&keys, &name, leaving).find_kept(client).await?))
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use gossamer_actions::rights::{
-    ListedLink, Remains, TypedRights, date, find_remaining_access, list_dependents, scope,
+    Departure, ListedLink, Remains, TypedRights, date, find_remaining_access, list_dependents, scope,
 };
 use gossamer_actions::text::name::shown;
 use gossamer_client::KeyInfo;
@@ -71,7 +71,7 @@ struct RemainingResponse {
     remaining: Vec<String>,
 }
 
-fn answer_remaining(remaining: Vec<String>) -> Response<Body> {
+pub(crate) fn answer_remaining(remaining: Vec<String>) -> Response<Body> {
     if remaining.is_empty() { status(StatusCode::NO_CONTENT) } else { json(&RemainingResponse { remaining }) }
 }
 
@@ -192,6 +192,10 @@ impl Page {
     pub(crate) async fn end_key(&self, session: &Session, name: &str) -> Result<Response<Body>, Refusal> {
         let client = &session.client;
         let keys = client.keys().await?;
+        if group::is_name(name) {
+            client.end_key(name).await?;
+            return Ok(answer_remaining(Departure::of_all(&keys, name).find_kept(client).await?));
+        }
         let mut ended = list_dependents(&keys, name);
         ended.push(name.to_owned());
         let own = session.key.as_ref().and_then(Token::client);

@@ -83,3 +83,25 @@ fn the_printed_commands_end_access() {
     run(&token, "group rm family").ok();
     assert!(run(&token, "audit").ok().text().contains("group removed"));
 }
+
+/// What a member has given itself as an owner is named when it leaves. What others have given it is not.
+#[test]
+fn leaving_names_what_a_member_gave_itself() {
+    let Some(hosts) = Hosts::on_loopback(1) else { return };
+    let token = hosts.found("h1", "lab");
+    token.wait_level("h1", level::GROUPS);
+    let anna = token.add_key("h1", &["anna", "--read", "tax/2025/"]);
+    let ben = token.add_key("h1", &["ben", "--read", "tax/2025/"]);
+    token.add_key("h1", &["cora", "--read", "tax/2025/"]);
+    run(&token, "group add owners anna ben cora").ok();
+    run(&token, "group add club ben").ok();
+    run(&token, "key grant @owners --own tax/").ok();
+    run(&anna, "key grant anna --read tax/2026/").ok();
+    run(&ben, "key grant @club --write tax/").ok();
+
+    run(&token, "group leave owners cora").ok();
+    let left = run(&token, "group leave owners anna").exit(4).stderr;
+    assert!(left.contains("gossamer key grant anna --revoke tax/2026/") && !left.contains("2025"), "{left}");
+    run(&token, "group rm owners").fails(4, "gossamer group leave club ben");
+    run(&token, "group leave club ben").ok();
+}

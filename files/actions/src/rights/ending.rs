@@ -140,7 +140,7 @@ fn is_owner(key: &KeyInfo, listed: &[KeyInfo]) -> bool {
 }
 
 /// Says why the `changes`, newest first, may lack some that the key `name` has made. They are `None` if the caller may not read them.
-fn explain_gap(name: &str, changes: Option<&[NotedChange]>) -> Option<String> {
+pub(super) fn explain_gap(name: &str, changes: Option<&[NotedChange]>) -> Option<String> {
     let Some(changes) = changes else {
         return Some(format!(
             "only the token or a key that owns everything sees which rights {name} has given"

@@ -1,6 +1,7 @@
 //! Rights of keys and links: as they are typed, when they end, and when the names that they are bound to change.
 
 mod bound;
+mod departure;
 mod ending;
 mod groups;
 mod home;
@@ -9,6 +10,7 @@ mod revoking;
 mod typed;
 
 pub use bound::{BoundRight, DanglingGrant, find_folder_links, find_left_behind, find_stranded, take_along};
+pub use departure::Departure;
 pub use ending::{Remains, list_dependents};
 pub use groups::{list_members, spell_group};
 pub use home::Home;
