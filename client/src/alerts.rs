@@ -1,4 +1,4 @@
-//! The receivers of the cluster's alerts. Every request needs the token.
+//! The receivers of the cluster's alerts. Every request needs the token or an administrator.
 
 use gossamer_proto::v1::{self, alert_change, task};
 

@@ -40,6 +40,8 @@ pub struct KeyInfo {
     pub withheld: Vec<String>,
     /// The names of its groups.
     pub groups: Vec<String>,
+    /// Whether it owns everything, whatever it was granted, and changes settings and alerts.
+    pub is_administrator: bool,
 }
 
 impl KeyInfo {
@@ -65,6 +67,7 @@ impl KeyInfo {
                 .find(|it| !it.is_empty()),
             withheld,
             groups,
+            is_administrator: key.is_administrator,
             link: link.as_deref().map(LinkInfo::of_wire),
             policies: user.map(|user| user.policies),
         }
@@ -131,19 +134,27 @@ impl Client {
     /// Makes this client's key the maker of the key `name`. With the token, the key gets `maker`, or none. Needs level 5.
     pub async fn adopt_key(&self, name: &str, maker: Option<&str>) -> Result<(), AskError> {
         let adopt = AdoptKey { name: name.to_owned(), maker: maker.unwrap_or_default().to_owned() };
-        match self.change_key(format!("adopt the key {name}"), Change::Adopt(adopt)).await {
-            // An older leader does not understand it.
+        self.change_key_from(level::MAKERS, format!("adopt the key {name}"), Change::Adopt(adopt)).await
+    }
+
+    /// As [`Client::change_key`], for a change that a leader does not understand unless its program knows the level `needed`.
+    pub(crate) async fn change_key_from(
+        &self,
+        needed: u32,
+        doing: String,
+        change: Change,
+    ) -> Result<(), AskError> {
+        match self.change_key(doing, change).await {
             Err(AskError::Failure { doing, failure })
-                if failure.code() == Code::Invalid && self.level() < level::MAKERS =>
+                if failure.code() == Code::Invalid && self.level() < needed =>
             {
                 let why = format!(
-                    "this requires level {}, and so {} on every machine; see `gossamer status`",
-                    level::MAKERS,
-                    level::program(level::MAKERS)
+                    "this requires level {needed}, and so {} on every machine; see `gossamer status`",
+                    level::program(needed)
                 );
                 Err(AskError::Failure { doing, failure: Failure::new(Code::Refused, why) })
             }
-            adopted => adopted,
+            changed => changed,
         }
     }
 

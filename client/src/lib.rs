@@ -25,7 +25,7 @@
 //! - [`transaction`]: changes and conditions that apply together
 //! - [`connect`]: finds the cluster, and follows it when machines die
 //! - [`logins`]: invitations, passwords and login sessions; [`programs`]: keys and settings for `aws`, rclone and others
-//! - [`groups`]: rights that several keys share; [`roads`]: who has access to a place, and why
+//! - [`groups`]: rights that several keys share; [`administrators`]; [`roads`]: who has access to a place, and why
 //! - [`Listing`]: lists all names, page by page; [`folders`]: the folders that names form, and their sizes
 //! - [`history`]: undo, snapshots, and files as they were; `quota`: what buckets hold, and may hold
 //! - [`mount`]: what a file system needs: partial writes, POSIX metadata, sessions and leases
@@ -53,6 +53,7 @@
 //! - After an error of kind [`Kind::Unknown`] the change may have happened, or may still happen.
 //! - If a source file changes but keeps its size and its modification time, the change goes unnoticed.
 
+pub mod administrators;
 pub mod alerts;
 mod ask;
 mod attributes;

@@ -12,6 +12,7 @@ use gossamer_proto::v1::{self, Code, change_key, change_subscription, command, t
 
 use crate::steal::answer::{Answer, definite, unavailable};
 use crate::storage::catalogue::Catalogue;
+use crate::storage::catalogue::administrators::Administrators;
 use crate::storage::catalogue::client_keys::{ClientKeys, Missing};
 use crate::storage::catalogue::links::GuardedLink;
 use crate::storage::catalogue::makers::Makers;
@@ -55,6 +56,7 @@ pub(crate) fn judge(clients: &ClientKeys, by: u64, task: &Kind) -> Result<(), Mi
     match need {
         Need::Nothing => Ok(()),
         Need::Token => Err(Missing::Token),
+        Need::Administrator => Administrators(clients).check(by),
         Need::Rights(rights, name) => clients.check(by, rights, name),
         Need::Prefix(prefix) => clients.check_prefix(by, prefix),
         Need::Copy(copy) => clients.check_copy(by, &copy.from, &copy.to, copy.remove),
@@ -75,6 +77,7 @@ pub(crate) fn command(task: &v1::ChangeKey) -> Option<command::Kind> {
         change_key::Change::Users(change) => command::Kind::Users(change),
         change_key::Change::Adopt(adopt) => command::Kind::AdoptKey(adopt),
         change_key::Change::Group(change) => command::Kind::ChangeGroup(change),
+        change_key::Change::Administrator(set) => command::Kind::SetAdministrator(set),
         change_key::Change::End(end) => command::Kind::EndKey(end),
         change_key::Change::Login(change) | change_key::Change::CheckLogin(change) => {
             command::Kind::ChangeLogin(change)
@@ -122,7 +125,7 @@ pub(crate) fn text(clients: &ClientKeys, by: u64, missing: &Missing) -> String {
         if name.is_empty() {
             return format!("this {protocol} password has ended");
         }
-        if matches!(missing, Missing::Token | Missing::Rights(Rights::OWN, _)) {
+        if matches!(missing, Missing::Token | Missing::Administrator | Missing::Rights(Rights::OWN, _)) {
             return format!("the {protocol} password of {name} may only read and write files");
         }
     }
@@ -137,6 +140,11 @@ pub(crate) fn text(clients: &ClientKeys, by: u64, missing: &Missing) -> String {
     };
     let (rights, scope) = match missing {
         Missing::Rights(rights, scope) => (*rights, scope),
+        Missing::Administrator => {
+            return format!(
+                "{who} may not do this: it requires the token of the cluster, or an administrator, whom `gossamer admin add` makes"
+            );
+        }
         Missing::Token => {
             return format!(
                 "{who} may not do this: it requires the token of the cluster, which `gossamer token` on one of its machines prints"

@@ -6,7 +6,7 @@ use clap::Subcommand;
 use clap_complete::Shell;
 
 use super::history::{History, Past};
-use super::people::{Access, Connect, GroupAction, Invite, SessionAction};
+use super::people::{Access, AdminAction, Connect, GroupAction, Invite, SessionAction};
 use super::quota::QuotaAction;
 use super::{
     Bench, Chat, Config, Cp, Discover, Du, Find, Get, Hook, Key, Link, Ls, Mirror, Mv, Nodes, Ping, Pub, Put,
@@ -297,6 +297,14 @@ pub(crate) enum Command {
         The rights of a group add to those of its members. Changes require the token, or a key that owns everything."
     )]
     Group(GroupAction),
+    /// Let people manage the cluster without its token
+    #[command(
+        subcommand,
+        disable_help_subcommand = true,
+        after_help = "Examples:\n  gossamer admin add anna\n  gossamer admin rm anna\n\n\
+        An administrator owns all files, manages people, and changes settings and alerts. Adding and removing one requires the token."
+    )]
+    Admin(AdminAction),
     /// Manage the keys and rights of people and programs
     #[command(
         disable_help_subcommand = true,

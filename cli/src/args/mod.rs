@@ -65,7 +65,7 @@ pub(crate) use history::{
 };
 pub(crate) use link::{Link, LinkAction};
 pub(crate) use pair::Pair;
-pub(crate) use people::{Access, Connect, Connected, GroupAction, Invite, SessionAction};
+pub(crate) use people::{Access, AdminAction, Connect, Connected, GroupAction, Invite, SessionAction};
 pub(crate) use quota::{QuotaAction, QuotaLimit};
 pub(crate) use snapshot_schedule::{ScheduleAction, ScheduleOptions};
 pub(crate) use subscriptions::{Hook, HookAction, Mirror, MirrorAction};

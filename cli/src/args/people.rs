@@ -168,3 +168,26 @@ pub(crate) struct Members {
     #[arg(required = true, value_name = "NAME", value_parser = parse_key_name)]
     pub(crate) members: Vec<String>,
 }
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum AdminAction {
+    /// Make a person an administrator
+    #[command(after_help = "Example:\n  gossamer admin add anna\n\n\
+        The person must have signed in once. If their account began as a key from `gossamer key add`, that key stops working.")]
+    Add {
+        /// Name of the person
+        #[arg(value_parser = parse_key_name)]
+        name: String,
+    },
+    /// List the administrators
+    #[command(after_help = "Example:\n  gossamer admin ls")]
+    Ls,
+    /// Leave an administrator only the rights that were granted
+    #[command(after_help = "Example:\n  gossamer admin rm anna\n\n\
+        Exit code 4 means that the person keeps rights that they gave themselves.")]
+    Rm {
+        /// Name of the person
+        #[arg(value_parser = parse_key_name)]
+        name: String,
+    },
+}

@@ -130,6 +130,10 @@ impl Row {
                 };
                 (what, change.name, change.members.join(", "))
             }
+            Some(Kind::SetAdministrator(set)) => {
+                let what = if set.is_administrator { "administrator added" } else { "administrator removed" };
+                (what, set.name, String::new())
+            }
             Some(Kind::EndKey(end)) if group::is_name(&end.name) => {
                 ("group removed", end.name, String::new())
             }

@@ -35,6 +35,7 @@ pub(super) fn message(command: &Command) -> &'static str {
         Command::Config(_) => "interrupted; the setting may still be changed, see `gossamer config`",
         Command::Key(_) => "interrupted; the key may still be changed, see `gossamer key ls`",
         Command::Group(_) => "interrupted; the group may still be changed, see `gossamer group ls`",
+        Command::Admin(_) => "interrupted; the person may still be changed, see `gossamer admin ls`",
         Command::Alert(_) => "interrupted; alerts may still be changed, see `gossamer alert ls`",
         Command::Hook(_) => "interrupted; the hook may still be changed, see `gossamer hook ls`",
         Command::Mirror(_) => "interrupted; the mirror may still be changed, see `gossamer mirror ls`",

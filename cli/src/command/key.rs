@@ -59,6 +59,9 @@ struct Row {
     /// The groups whose rights add to these.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     groups: Vec<String>,
+    /// It owns everything, whatever the lists say.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_administrator: bool,
 }
 
 pub(super) async fn run(common: &Common, action: KeyAction) -> Result<(), Failure> {
@@ -286,7 +289,8 @@ fn lines(key: &KeyInfo) -> Vec<Vec<String>> {
     let until = key.until_ms.map(|until| format!("until {}", size::minute(until)));
     let maker = key.maker.as_ref().map(|maker| format!("by {maker}"));
     let groups = (!key.groups.is_empty()).then(|| format!("in {}", key.groups.join(" ")));
-    let remarks: Vec<String> = until.into_iter().chain(maker).chain(groups).collect();
+    let role = key.is_administrator.then(|| "administrator".to_owned());
+    let remarks: Vec<String> = [role, until, maker, groups].into_iter().flatten().collect();
     let mut head = Some((key.name.clone(), (!remarks.is_empty()).then(|| remarks.join(", "))));
     let mut line = |rights: String, scope: &str| {
         let (name, remarks) = head.take().unwrap_or_default();
@@ -296,6 +300,7 @@ fn lines(key: &KeyInfo) -> Vec<Vec<String>> {
         return vec![line("S3 user".to_owned(), &format!("by its policies: {}", policies.join(", ")))];
     }
     match &key.grants[..] {
+        [] if key.is_administrator => vec![line(Rights::OWN.to_string(), "/")],
         [] if !key.groups.is_empty() => vec![line("as its groups".to_owned(), "-")],
         [] => vec![line("nothing".to_owned(), "-")],
         [(scope, _)] if key.link.as_ref().is_some_and(|link| link.limit.is_some()) => {
@@ -341,6 +346,7 @@ impl Row {
             gone: key.gone,
             maker: key.maker,
             groups: key.groups,
+            is_administrator: key.is_administrator,
             withheld: key.withheld.iter().map(|scope| shown(scope).to_owned()).collect(),
         }
     }

@@ -3,6 +3,7 @@
 //! after a signal.
 
 mod access;
+mod admin;
 mod alert;
 mod audit;
 #[cfg(feature = "servers")]
@@ -205,6 +206,7 @@ async fn run_client(mut common: Common, mut command: Command) -> Result<(), Fail
         Command::Verify(args) if args.drop_lost => drop_lost::run(common, &args).await,
         Command::Verify(_) => verify::run(common).await,
         Command::Access(asked) => Box::pin(access::run(common, asked)).await,
+        Command::Admin(action) => Box::pin(admin::run(common, action)).await,
         Command::Group(action) => Box::pin(group::run(common, action)).await,
         Command::Key(key) => key::run(common, key.action).await,
         Command::Login { credential } => Box::pin(login::login(common, credential)).await,

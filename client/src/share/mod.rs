@@ -67,7 +67,7 @@ impl Client {
         Ok(ClusterShares { shares, hosts: state.hosts().cloned().collect(), state })
     }
 
-    /// Adds a share, or changes the options of one with this name and folder. Needs the token.
+    /// Adds a share, or changes the options of one with this name and folder. Needs the token or an administrator.
     pub async fn add_share(&self, share: Share) -> Result<(), SharesError> {
         let add = |shares: &mut Shares| match shares.remove(&share.name) {
             Some(Share { name, folder, .. }) if folder != share.folder => {
@@ -78,7 +78,7 @@ impl Client {
         change_setting(self, add).await
     }
 
-    /// Removes a share. Its files stay. Needs the token.
+    /// Removes a share. Its files stay. Needs the token or an administrator.
     pub async fn remove_share(&self, name: &ShareName) -> Result<(), SharesError> {
         let remove = |shares: &mut Shares| {
             shares.remove(name).map(drop).ok_or_else(|| SharesError::NotFound(name.clone()))

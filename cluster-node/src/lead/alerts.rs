@@ -52,6 +52,7 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeAlerts, term: u64) -> An
         }
         (Ok(Applied::NotFound), Kind::Remove(name)) => refuse_unknown(&name),
         (Ok(Applied::NotFound), _) => definite(Code::NotFound, "this warning is not muted"),
+        (Ok(Applied::Denied), _) => definite(Code::Refused, "the right to do this was just revoked"),
         (other, _) => failed_change(other, "the alerts were changed"),
     }
 }

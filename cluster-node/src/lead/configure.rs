@@ -65,6 +65,7 @@ pub(super) async fn configure(lead: &Lead, task: v1::Configure, term: u64) -> An
         Ok(Applied::Condition { .. }) => {
             definite(Code::Condition, format!("somebody else has changed {} meanwhile", task.key))
         }
+        Ok(Applied::Denied) => definite(Code::Refused, "the right to do this was just revoked"),
         other => failed_change(other, &format!("{} was set", task.key)),
     }
 }

@@ -7,6 +7,7 @@
 //! # What it does not guarantee
 //! - A key ends within some seconds after its date, and later while there is no leader, or if the clock of the leader is slow.
 
+mod administrators;
 mod groups;
 mod invalid;
 pub(super) mod logins;
@@ -74,6 +75,7 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
         Some(Change::CheckLogin(change)) => return logins::check(lead, operation.by, change).await,
         Some(Change::Users(change)) => return users::change(lead, operation, change, term).await,
         Some(Change::Group(change)) => return groups::change(lead, operation, change, term).await,
+        Some(Change::Administrator(set)) => return administrators::change(lead, operation, set, term).await,
         _ => {}
     }
     if matches!(kind, Kind::AdoptKey(_))
@@ -91,6 +93,7 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
         add.maker = 0;
         add.maker_name.clear();
         add.withheld.clear();
+        add.is_administrator = false;
         let Some(access) = lead.node.catalogue.access() else { return unavailable("no catalogue here yet") };
         let inherited = access.clients.keys.get(&operation.by).map_or(0, |maker| maker.record.until_ms);
         add.until_ms = [add.until_ms, inherited].into_iter().filter(|ms| *ms > 0).min().unwrap_or(0);

@@ -2,9 +2,10 @@
 //! reach services that are open only to machines of the cluster: services on the machines themselves, and the metadata services that give
 //! cloud machines their credentials.
 //!
-//! The rest of the LAN is open, because receivers are there. A setting of the cluster opens more; changing it requires the token.
+//! The rest of the LAN is open, because receivers are there. A setting of the cluster opens more; changing it requires the token or an
+//! administrator.
 //!
-//! Only the token adds receivers of alerts, so those may be on the cluster's machines. No setting opens the other addresses to them.
+//! Only those add receivers of alerts, so those may be on the cluster's machines. No setting opens the other addresses to them.
 //!
 //! # What it does not guarantee
 //! - A member may not be recognized at each of its addresses. The leader knows all of its own addresses, but of another member only the one

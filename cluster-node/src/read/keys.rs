@@ -188,7 +188,8 @@ fn page(clients: &ClientKeys, by: u64, from: &v1::ReadKeys) -> v1::Keys {
             room -= 1;
         }
         let is_in_visible_group = || key.record.group_numbers().iter().any(|it| visible_groups.contains(it));
-        if !shown.grants.is_empty() || is_own || owns(EVERYTHING) || is_in_visible_group() {
+        let reaches_owned = key.record.is_administrator && !owned.is_empty();
+        if !shown.grants.is_empty() || reaches_owned || is_own || owns(EVERYTHING) || is_in_visible_group() {
             keys.push(shown);
         }
     }

@@ -56,6 +56,7 @@ export function show(main) {
 
 /** What a key may do, in words. What it owns it may also read and write. */
 function rights(key) {
+  if (key.is_administrator) return 'owns everything';
   const places = (right) => (key[right] ?? []).filter((place) => right === 'own' || !key.own.includes(place));
   const mark = (place) => (key.asleep.includes(place) && ' (asleep)') || (key.gone.includes(place) && ' (not there)') || '';
   const named = (place) => (place === '/' ? 'everything' : place + mark(place)) + (key.withheld.includes(place) ? ' (limited by its maker)' : '');
@@ -76,10 +77,10 @@ function line(key, keys, done) {
   const members = key.holder === 'group' ? ` · members: ${listMembers(keys, key.name).join(', ') || 'none'}` : '';
   const until = key.until ? ` · until ${moment(Date.parse(key.until))}` : '';
   const maker = key.maker ? ` · by ${key.maker}` : '';
-  const badge = key.holder === 'invited' && el('span.badge', {}, 'invited');
+  const badge = [key.holder === 'invited' && 'invited', key.is_administrator && 'administrator'].filter(Boolean).map((text) => el('span.badge', {}, text));
   return el('li', {}, key.link ? describeLink(key.link) : el('div', {}, el('b', {}, key.name), badge, el('p.soft', {}, rights(key) + until + maker + joined + members)),
     el('div.buttons', {},
-      may('own', '/') && !/^(link-|@)/.test(key.name) && el('button', { type: 'button', 'aria-label': `Invite ${key.name} to choose a password`, onclick: () => invite(key.name, [], done) },
+      (key.is_administrator ? session.is_owner : may('own', '/')) && !/^(link-|@)/.test(key.name) && el('button', { type: 'button', 'aria-label': `Invite ${key.name} to choose a password`, onclick: () => invite(key.name, [], done) },
         key.holder === 'program' ? 'Invite' : 'Invite again'),
       key.holder === 'group' && may('own', '/') && el('button', { type: 'button', 'aria-label': `Members of ${key.name}`, onclick: () => changeMembers(keys, key.name, done) }, 'Members'),
       !key.link && el('button', { type: 'button', 'aria-label': `Change what ${key.name} may do`, onclick: () => change(key, done) }, 'Change'),

@@ -22,8 +22,8 @@ const VIEWS = {
   topics: { title: 'Topics', load: () => import('./topics.js'), who: () => session.signed_in },
   keys: { title: 'Keys', load: () => import('./keys.js'), who: () => session.signed_in && mayAnywhere('own') },
   connect: { title: 'Connect', load: () => import('./connect.js'), who: () => session.signed_in && !session.open },
-  alerts: { title: 'Alerts', load: () => import('./alerts.js'), who: () => session.signed_in && session.is_owner },
-  settings: { title: 'Settings', load: () => import('./settings.js'), who: () => session.signed_in && session.is_owner },
+  alerts: { title: 'Alerts', load: () => import('./alerts.js'), who: () => session.signed_in && session.is_administrator },
+  settings: { title: 'Settings', load: () => import('./settings.js'), who: () => session.signed_in && session.is_administrator },
   account: { title: 'Account', load: () => import('./account.js'), who: () => session.signed_in && !session.open },
   invitation: { title: 'Invitation', load: () => import('./invitation.js'), who: () => true, unlisted: true },
 };

@@ -4,7 +4,7 @@ import { ask, Problem, SECRET } from './api.js';
 import { el } from './elements.js';
 
 /** The last answer of `/api/session`. */
-export let session = { signed_in: false, name: '', is_owner: false, has_password: false, takes_passwords: false, has_root_user: false, needs: 'key', rights: [] };
+export let session = { signed_in: false, name: '', is_owner: false, is_administrator: false, has_password: false, takes_passwords: false, has_root_user: false, needs: 'key', rights: [] };
 
 /** The entry of the browser's storage that changes when somebody signs in or out. */
 export const CHANGED = 'signed in or out';

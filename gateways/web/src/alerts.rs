@@ -1,4 +1,4 @@
-//! The receivers of alerts, as `gossamer alert` has them. For owners of the token.
+//! The receivers of alerts, as `gossamer alert` has them. For the token and administrators.
 
 use gossamer_actions::alerts::{self, NewReceiver, Overview};
 use gossamer_client::Client;

@@ -63,6 +63,8 @@ struct KeyResponse {
     dependents: Vec<String>,
     /// The groups whose rights add to these.
     groups: Vec<String>,
+    /// It owns everything, whatever the lists say.
+    is_administrator: bool,
 }
 
 /// The answer to a change after which access has not ended as it was meant to.
@@ -110,6 +112,7 @@ impl KeyResponse {
             dependents: list_dependents(all, &key.name),
             maker: key.maker,
             groups: key.groups,
+            is_administrator: key.is_administrator,
             withheld: key.withheld.iter().map(|scope| shown(scope).to_owned()).collect(),
             name: key.name,
             asleep: key.asleep,

@@ -290,11 +290,11 @@ impl Page {
                 self.publish(session, self.read_long_json(call, session, Rights::NONE, body).await?).await
             }
             ("GET", "/api/alerts") => {
-                session.check_owner()?;
+                session.check_administrator().await?;
                 Box::pin(alerts::list(client)).await
             }
             ("POST", "/api/alerts") => {
-                session.check_owner()?;
+                session.check_administrator().await?;
                 Box::pin(alerts::act(client, self.read_body(call, body).await?)).await
             }
             ("GET", "/api/applications") => applications::list(client).await,
@@ -337,7 +337,7 @@ impl Page {
                     ("DELETE", "links") => self.end_link(session, &name).await,
                     ("DELETE", "snapshots") => past::remove_snapshot(client, &name).await,
                     ("PUT", "settings") => {
-                        session.check_owner()?;
+                        session.check_administrator().await?;
                         self.change_setting(session, &name, self.read_body(call, body).await?).await
                     }
                     ("PATCH", "keys") => {

@@ -58,6 +58,8 @@ struct SessionResponse {
     open: bool,
     name: String,
     is_owner: bool,
+    /// Whether the user may change settings and alerts. The token may.
+    is_administrator: bool,
     needs: Option<&'static str>,
     rights: Vec<Right>,
     /// Whether the user has signed in with a password.
@@ -98,6 +100,14 @@ impl Session {
         Err(Refusal::denied(
             "this requires the token of the cluster, which `gossamer token` prints on its machines",
         ))
+    }
+
+    /// Refuses everybody but the token and administrators, before a body is read. The cluster decides again.
+    pub(crate) async fn check_administrator(&self) -> Result<(), Refusal> {
+        if self.info().await?.is_none_or(|key| key.is_administrator) {
+            return Ok(());
+        }
+        Err(Refusal::denied("this requires the token of the cluster, or an administrator"))
     }
 
     /// Returns the refusal for a request that was denied. If the reason is that the key is no longer valid, the refusal signs the user out.
@@ -201,6 +211,7 @@ impl Page {
         let (takes_passwords, has_root_user) = (is_private(call.peer), self.has_root_user);
         let shown = match found {
             Ok((session, info)) => {
+                let is_administrator = info.as_ref().is_none_or(|key| key.is_administrator);
                 let (is_owner, info) = (session.is_owner(), info.map(|info| (info.name, info.grants)));
                 let (name, grants) = info.unwrap_or_default();
                 let grants = if is_owner { vec![(EVERYTHING.to_owned(), Rights::OWN)] } else { grants };
@@ -210,6 +221,7 @@ impl Page {
                     open: self.clients.token().is_none(),
                     name,
                     is_owner,
+                    is_administrator,
                     needs: None,
                     rights,
                     has_password: session.id.and_then(SessionId::login).is_some(),

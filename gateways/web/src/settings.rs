@@ -1,4 +1,4 @@
-//! Settings of the whole cluster, as `gossamer config` has them. For owners of the token.
+//! Settings of the whole cluster, as `gossamer config` has them. For the token and administrators.
 
 use gossamer_actions::Error;
 use gossamer_actions::settings::{Change, CopiesChange, FormField};
@@ -48,7 +48,7 @@ impl Preview {
 impl Page {
     /// `GET /api/settings`.
     pub(crate) async fn settings(&self, session: &Session) -> Result<Response<Body>, Refusal> {
-        session.check_owner()?;
+        session.check_administrator().await?;
         let settings = session.client.settings().await?;
         let describe = |info| FormField::of(info, &self.exposure.borrow().settings);
         Ok(json(&settings.into_iter().map(describe).collect::<Vec<_>>()))
@@ -61,7 +61,6 @@ impl Page {
         name: &str,
         request: Value,
     ) -> Result<Response<Body>, Refusal> {
-        session.check_owner()?;
         let change = Change::parse(name, &request.value.unwrap_or_default())?;
         let preview = Preview::of(session, name, &change).await?;
         if request.dry_run {

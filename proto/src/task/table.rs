@@ -54,6 +54,8 @@ pub enum Need<'a> {
     Nothing,
     /// The token of the cluster.
     Token,
+    /// The token, or to be an administrator.
+    Administrator,
     /// These rights for this name or folder.
     Rights(Rights, &'a str),
     /// The right to read some name with this prefix.
@@ -146,12 +148,12 @@ declare_tasks! {
         Join(_)                  => NoOperation, NoGuests,   DuringRestore, Need::Token;
         DrainNode(_)             => NoOperation, NoGuests,   DuringRestore, Need::Token;
         RemoveNode(_)            => Operation,   NoGuests,   DuringRestore, Need::Token;
-        Configure(_)             => Operation,   NoGuests,   DuringRestore, Need::Token;
+        Configure(_)             => Operation,   NoGuests,   DuringRestore, Need::Administrator;
         RenewToken(_)            => Operation,   NoGuests,   DuringRestore, Need::Token;
         ReadQueueServers(_)      => NoOperation, NoGuests,   DuringRestore, Need::Token;
-        ChangeAlerts(_)          => Operation,   NoGuests,   AfterRestore,  Need::Token;
-        ReadAlerts(_)            => NoOperation, NoGuests,   AfterRestore,  Need::Token;
-        TestReceiver(_)          => NoOperation, NoGuests,   AfterRestore,  Need::Token;
+        ChangeAlerts(_)          => Operation,   NoGuests,   AfterRestore,  Need::Administrator;
+        ReadAlerts(_)            => NoOperation, NoGuests,   AfterRestore,  Need::Administrator;
+        TestReceiver(_)          => NoOperation, NoGuests,   AfterRestore,  Need::Administrator;
         ChangeRoots(_)           => Operation,   NoGuests,   DuringRestore, Need::Token;
         ChangeBackup(task)       => Operation,   NoGuests,   classify_backup(task), Need::Token;
     }
@@ -173,7 +175,7 @@ declare_tasks! {
         ReadRoots(_)             => NoOperation, NoGuests,   DuringRestore, Need::Nothing;
         ReadNotes(_)             => NoOperation, NoGuests,   DuringRestore, Need::Rights(Rights::OWN, EVERYTHING);
         ReadNeighbours(_)        => NoOperation, NoGuests,   DuringRestore, need_all_files();
-        ReadSettings(_)          => NoOperation, NoGuests,   DuringRestore, Need::Token;
+        ReadSettings(_)          => NoOperation, NoGuests,   DuringRestore, Need::Administrator;
         ReadBackups(_)           => NoOperation, NoGuests,   DuringRestore, Need::Token;
     }
 }
@@ -273,8 +275,12 @@ mod tests {
         );
         assert_eq!(
             name_all(|task| matches!(task.terms().need, Need::Token)),
-            "ChangeAlerts ChangeBackup ChangeRoots Configure DrainNode Join ListLost Mark ReadAlerts \
-             ReadBackups ReadQueueServers ReadSettings RemoveNode RenewToken ReportSmb TestReceiver"
+            "ChangeBackup ChangeRoots DrainNode Join ListLost Mark ReadBackups ReadQueueServers RemoveNode RenewToken \
+             ReportSmb"
+        );
+        assert_eq!(
+            name_all(|task| matches!(task.terms().need, Need::Administrator)),
+            "ChangeAlerts Configure ReadAlerts ReadSettings TestReceiver"
         );
         assert_eq!(
             name_all(|task| matches!(task.terms().need, Need::Nothing)),

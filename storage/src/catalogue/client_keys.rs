@@ -36,6 +36,8 @@ pub enum Missing {
     Rights(Rights, String),
     /// The token: no key may do this.
     Token,
+    /// The token, or to be an administrator.
+    Administrator,
 }
 
 /// All keys of people and programs, by number.

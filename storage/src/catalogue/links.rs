@@ -110,7 +110,7 @@ fn lacks_write(name: &str) -> Missing {
 
 /// Returns what the maker of a link needs at its place. A person has to read and write there, and any other key to own it.
 pub(super) fn find_needed(clients: &ClientKeys, maker: u64) -> Rights {
-    let is_person = clients.keys.get(&maker).is_some_and(|key| key.logins.password.is_some());
+    let is_person = clients.keys.get(&maker).is_some_and(|key| key.is_person());
     if is_person { Rights::READ | Rights::WRITE } else { Rights::OWN }
 }
 

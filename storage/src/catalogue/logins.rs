@@ -69,6 +69,7 @@ impl ClientKeys {
         let key = self.named(&change.name);
         let own = key.filter(|(number, _)| *number == by).map(|(_, key)| &key.logins);
         let is_invited = key.is_some_and(|(number, _)| login::invited(number) == by);
+        let is_for_administrator = key.is_some_and(|(_, key)| key.record.is_administrator);
         // Otherwise the thief of a session could prevent the reset of the password.
         let spares_invitation = |logins: &v1::Logins, ids: &[u64]| {
             of_kind(logins, ChildKind::Invitation).all(|invitation| !ids.contains(&invitation.id().0))
@@ -77,6 +78,7 @@ impl ClientKeys {
             Some(Change::Accept(_)) if is_invited => Ok(()),
             Some(Change::AddS3(_) | Change::AddPassword(_)) if own.is_some() => Ok(()),
             Some(Change::End(end)) if own.is_some_and(|own| spares_invitation(own, &end.ids)) => Ok(()),
+            Some(Change::Invite(_) | Change::AddPassword(_)) if is_for_administrator => Err(Missing::Token),
             Some(Change::Invite(_) | Change::AddPassword(_) | Change::End(_)) => {
                 self.check(by, Rights::OWN, EVERYTHING)
             }

@@ -73,7 +73,7 @@ impl<'a> Makers<'a> {
         let find = |name: &String| self.0.named(name).ok_or_else(|| Refusal::NoKey(name.clone()));
         let (number, key) = find(&adopt.name)?;
         let is_invited = key.logins.children.iter().any(|child| child.kind() == ChildKind::Invitation);
-        let is_person = is_invited || key.logins.password.is_some();
+        let is_person = is_invited || key.is_person();
         let maker = if adopt.maker.is_empty() { by } else { find(&adopt.maker)?.0 };
         if number == GUESTS || key.is_user() || key.is_group() || (is_person && maker != MEMBER) {
             return Err(Refusal::HasNoMaker(adopt.name.clone()));

@@ -6,7 +6,7 @@
 //! - `apply`: applies committed entries, one file per command
 //! - [`access`]: how the members recognize each other; [`client_keys`]: keys of people and programs, and what each may do;
 //!   [`makers`]: the keys that limit others; [`key_groups`]: the groups that add to them; [`reasons`]: why a key has its rights
-//! - [`logins`]: the rules for their passwords and child keys; [`links`]: those for guarded links
+//! - [`logins`]: the rules for their passwords and child keys; [`links`]: those for guarded links; [`administrators`]
 //! - [`applied`]: results of commands
 //! - `digest`: a digest of all replicated rows, updated with every change
 //! - [`freeze`]: a view of the rows as of one entry, while apply continues
@@ -26,6 +26,7 @@
 //! - The catalogue may not survive a machine crash. It is then restored from snapshot and log.
 
 pub mod access;
+pub mod administrators;
 pub mod applied;
 mod apply;
 pub mod backup;

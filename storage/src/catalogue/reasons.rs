@@ -18,8 +18,19 @@ pub struct Reason<'a> {
     pub rights: Rights,
     /// The scope of the grant, which contains `place`.
     pub scope: &'a str,
-    /// The number of the group that has the grant. `None` if the key itself has it.
-    pub group: Option<u64>,
+    /// Who has the grant.
+    pub origin: Origin,
+}
+
+/// Where a key has a grant from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Origin {
+    /// It was granted to the key itself.
+    Grant,
+    /// It was granted to the group with this number.
+    Group(u64),
+    /// An administrator owns everything.
+    Administrator,
 }
 
 /// The reasons for the rights of the keys of a cluster.
@@ -30,6 +41,9 @@ impl<'a> Reasons<'a> {
     /// Returns what a key and its groups were granted for a file, or everywhere in a scope. Its maker may allow less.
     pub fn sum(self, key: &ClientKey, name: &str) -> Rights {
         if key.is_user() && name != EVERYTHING && rights::topics_of(name).is_none() {
+            return Rights::OWN;
+        }
+        if key.record.is_administrator {
             return Rights::OWN;
         }
         let groups = key.record.group_numbers();
@@ -72,14 +86,12 @@ fn list_granted<'a>(
     key: &'a ClientKey,
     place: &'a str,
 ) -> impl Iterator<Item = Reason<'a>> {
-    rights::scopes_of(place).flat_map(move |scope| {
-        let own = key.find_grant(scope).map(|rights| Reason { place, rights, scope, group: None });
+    let implied = Reason { place, rights: Rights::OWN, scope: EVERYTHING, origin: Origin::Administrator };
+    let granted = rights::scopes_of(place).flat_map(move |scope| {
+        let own = key.find_grant(scope).map(|rights| (Origin::Grant, rights));
         let shared = clients.group_grants.find(scope, key.record.group_numbers());
-        own.into_iter().chain(shared.map(move |(group, rights)| Reason {
-            place,
-            rights,
-            scope,
-            group: Some(group),
-        }))
-    })
+        let all = own.into_iter().chain(shared.map(|(group, rights)| (Origin::Group(group), rights)));
+        all.map(move |(origin, rights)| Reason { place, rights, scope, origin })
+    });
+    key.record.is_administrator.then_some(implied).into_iter().chain(granted)
 }

@@ -128,6 +128,9 @@ pub const MAKERS: u32 = 5;
 /// The first level at which there are [groups](crate::group).
 pub const GROUPS: u32 = 5;
 
+/// The first level at which people can be administrators (ADR 150).
+pub const ADMINISTRATORS: u32 = 5;
+
 /// The first level at which mounts [reserve](crate::reservation) room before they accept a write.
 pub const RESERVATIONS: u32 = 5;
 

@@ -240,6 +240,10 @@ pub const LEVELS: &[Level] = &[
             ("ChangeGroup", &[1, 2, 3]),
             ("Command", &[540]),
             ("Memberships", &[1, 2]),
+            // Administrators.
+            ("AddKey", &[541]),
+            ("Command", &[541]),
+            ("SetAdministrator", &[1, 2]),
             // Far replicas.
             ("Admit", &[420, 421]),
             ("FarState", &[1, 2]),

@@ -105,3 +105,34 @@ fn leaving_names_what_a_member_gave_itself() {
     run(&token, "group rm owners").fails(4, "gossamer group leave club ben");
     run(&token, "group leave club ben").ok();
 }
+
+/// An administrator changes settings under her own name. When she is removed, what she gave herself is named.
+#[test]
+fn administrators_work_without_the_token() {
+    let Some(hosts) = Hosts::on_loopback(2) else { return };
+    let token = hosts.found("h1", "lab");
+    token.wait_level("h1", level::ADMINISTRATORS);
+    let invitation = run(&token, "invite anna --read tax/ --json").ok().json().remove(0);
+    run(&token, "admin add anna").fails(6, "has signed in");
+    // The data folder of a machine would give its commands the token.
+    let login = format!("echo 'correct horse' | gossamer login {}", invitation["url"]);
+    hosts.run("h2", &["sh", "-c", &login]).ok();
+    let as_anna = |line: &str| hosts.run("h2", &["sh", "-c", &format!("gossamer {line}")]);
+    as_anna("config set keep 9d").fails(6, "or an administrator");
+
+    run(&token, "admin add anna").ok();
+    assert_eq!(run(&token, "admin ls").ok().text().trim(), "anna");
+    for line in ["config set keep 9d", "alert ls", "key grant anna --own photos/"] {
+        as_anna(line).ok();
+    }
+    for line in ["admin add anna", "invite anna --reset", "backup ls"] {
+        as_anna(line).fails(6, "requires the token");
+    }
+    let changes = run(&token, "audit --json").ok().json();
+    assert!(changes.iter().any(|row| row["by"] == "anna" && row["object"] == "keep"), "{changes:?}");
+    let revoked = run(&token, "key grant anna --revoke tax/").exit(4);
+    assert!(revoked.stderr.contains("gossamer admin rm anna"), "{revoked:?}");
+    assert!(list_rows(&token, "tax/").iter().any(|row| row["end"] == "gossamer admin rm anna"));
+    run(&token, "admin rm anna").fails(4, "gossamer key grant anna --revoke photos/");
+    assert_eq!(list_rows(&token, "tax/"), Vec::<Value>::new());
+}

@@ -9,7 +9,7 @@ use super::buckets::Buckets;
 use super::{Page, Question, SurveyError, credentials, list_abilities, make_row};
 use crate::storage::catalogue::client_keys::ClientKey;
 use crate::storage::catalogue::links::GuardedLink;
-use crate::storage::catalogue::reasons::{Reason, Reasons};
+use crate::storage::catalogue::reasons::{Origin, Reason, Reasons};
 
 /// Returns the rows of the keys from `from.number` on. Those of that key begin at the place `from.name`.
 pub(super) fn list(question: Question<'_>, from: &AccessCursor) -> Result<Page, SurveyError> {
@@ -67,8 +67,10 @@ pub(super) fn list_rights(
 
 fn describe_reason(question: Question<'_>, key: &ClientKey, reason: Reason<'_>) -> AccessRow {
     let may = list_abilities(reason.rights);
-    let Some(group) = reason.group else {
-        return describe_grant(question, key, &may, reason.scope, reason.place);
+    let group = match reason.origin {
+        Origin::Grant => return describe_grant(question, key, &may, reason.scope, reason.place),
+        Origin::Administrator => return make_row(Road::Administrator, &key.record.name, &may, reason.place),
+        Origin::Group(group) => group,
     };
     let source = question.access.clients.name(group).to_owned();
     AccessRow { source, ..make_row(Road::Membership, &key.record.name, &may, reason.place) }

@@ -15,6 +15,7 @@ pub enum Remedy<'a> {
     ReplaceToken,
     Revoke { key: &'a str, scope: &'a str },
     Leave { group: &'a str, key: &'a str },
+    RemoveAdministrator(&'a str),
     EndKey(&'a str),
     EndLink(&'a str),
     EndChild { key: &'a str, id: &'a str },
@@ -43,6 +44,7 @@ impl<'a> Remedy<'a> {
             Road::Token => Remedy::ReplaceToken,
             Road::Grant => Remedy::Revoke { key, scope: source },
             Road::Membership => Remedy::Leave { group: source, key },
+            Road::Administrator => Remedy::RemoveAdministrator(key),
             Road::Link | Road::GuardedLink => Remedy::EndLink(key),
             Road::UserPolicy => Remedy::DisableUser(source),
             Road::Password => Remedy::EndKey(key),
@@ -77,6 +79,7 @@ impl fmt::Display for Remedy<'_> {
             Remedy::Leave { group, key } => {
                 write!(out, "gossamer group leave {} {key}", group.trim_start_matches(group::MARK))
             }
+            Remedy::RemoveAdministrator(key) => write!(out, "gossamer admin rm {key}"),
             Remedy::EndKey(key) => write!(out, "gossamer key end {key}"),
             Remedy::EndLink(key) => write!(out, "gossamer link rm {key}"),
             Remedy::EndChild { id, .. } => write!(out, "gossamer session end {id}"),

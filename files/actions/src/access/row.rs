@@ -105,6 +105,7 @@ fn explain(row: &AccessRow) -> String {
         Road::Grant if row.who == GUESTS_NAME => format!("linked clusters, grant on {}", shown(source)),
         Road::Grant => format!("grant on {}{by_maker}", shown(source)),
         Road::Membership => format!("member of {source}"),
+        Road::Administrator => "administrator".to_owned(),
         Road::Link => format!("share link to {}{by_maker}", shown(source)),
         Road::GuardedLink => format!("share link to {} with a password{by_maker}", shown(source)),
         Road::UserPolicy => format!("S3 user with the policies {detail}"),

@@ -7,7 +7,7 @@
 //! - Rights that a member has given to others are not named. `gossamer access` lists them.
 
 use gossamer_client::{Client, KeyInfo, Kind};
-use gossamer_proto::rights::{Rights, contains, intersect};
+use gossamer_proto::rights::{EVERYTHING, Rights, contains, intersect};
 use gossamer_proto::v1::{GroupStep, NotedChange, command};
 
 use super::ending::{explain_gap, list_dependents};
@@ -33,6 +33,11 @@ impl Departure {
         let grants = keys.iter().filter(|key| key.name == group).flat_map(|key| &key.grants);
         let owned = grants.filter(|(_, rights)| rights.has(Rights::OWN)).map(|(scope, _)| scope.clone());
         Departure { members, owned: owned.collect() }
+    }
+
+    /// Of a person who is no longer an administrator.
+    pub fn of_administrator(name: &str) -> Departure {
+        Departure { members: vec![name.to_owned()], owned: vec![EVERYTHING.to_owned()] }
     }
 
     /// Describes what they keep, after the change. Their access has ended as intended only if the list is empty.

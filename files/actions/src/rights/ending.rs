@@ -136,7 +136,8 @@ impl Remains {
 fn is_owner(key: &KeyInfo, listed: &[KeyInfo]) -> bool {
     let groups = listed.iter().filter(|group| key.groups.contains(&group.name));
     let mut grants = groups.chain([key]).flat_map(|holder| &holder.grants);
-    key.policies.is_none() && !group::is_name(&key.name) && grants.any(|(_, rights)| rights.has(Rights::OWN))
+    let owns = key.is_administrator || grants.any(|(_, rights)| rights.has(Rights::OWN));
+    owns && key.policies.is_none() && !group::is_name(&key.name)
 }
 
 /// Says why the `changes`, newest first, may lack some that the key `name` has made. They are `None` if the caller may not read them.

@@ -35,6 +35,10 @@ pub async fn find_remaining_access(
             ));
         }
     }
+    if keys.iter().any(|key| key.name == name && key.is_administrator) {
+        let remove = Remedy::RemoveAdministrator(name);
+        lines.push(format!("{name} still owns everything as an administrator: `{remove}` ends that"));
+    }
     let joined: Vec<&String> =
         keys.iter().filter(|key| key.name == name).flat_map(|key| &key.groups).collect();
     for group in keys.iter().filter(|key| joined.contains(&&key.name)) {

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use gossamer_client::administrators::Administrators;
 use gossamer_client::logins::Protocol;
 use gossamer_client::{Client, Config, PutOptions, Token, Trust, World};
 use gossamer_proto::rights::Rights;
@@ -200,4 +201,35 @@ async fn people_and_programs() {
             holder
         );
     }
+}
+
+/// An administrator uses settings and alerts, and invites others. The token, and the invitation of an administrator, stay out of reach.
+#[tokio::test(flavor = "multi_thread")]
+async fn administrators_are_people() {
+    let cluster = Cluster::start().await;
+    let (anna, _) = accept(&cluster, 0, &invite(&cluster).await).await;
+    let set_keep =
+        async || anna.send("PUT", "/api/settings/keep", json!({ "value": "9d" }).to_string()).await;
+    assert_refused(&set_keep().await, 403, "or an administrator");
+
+    Administrators(&cluster.client).add("anna").await.unwrap();
+    assert_eq!(anna.get("/api/session").await.json()["is_administrator"], true);
+    assert_eq!(set_keep().await.status, 204);
+    assert_eq!(cluster.client.noted_changes().await.unwrap()[0].by, "anna");
+    for path in ["/api/settings", "/api/alerts", "/api/files?prefix=tax/"] {
+        assert_eq!(anna.get(path).await.status, 200, "{path}");
+    }
+    let rows = anna.get("/api/access?name=tax/").await;
+    assert!(str::from_utf8(&rows.body).unwrap().contains("gossamer admin rm anna"), "{rows:?}");
+    let post = async |path, body: Value| anna.send("POST", path, body.to_string()).await;
+    assert_eq!(post("/api/invitations", json!({ "name": "ben", "read": ["tax/"] })).await.status, 200);
+    assert_refused(
+        &post("/api/invitations", json!({ "name": "anna", "reset": true })).await,
+        403,
+        "the token",
+    );
+    assert_refused(&post("/api/join", json!({})).await, 403, "the token");
+
+    Administrators(&cluster.client).remove("anna").await.unwrap();
+    assert_eq!(anna.get("/api/alerts").await.status, 403);
 }

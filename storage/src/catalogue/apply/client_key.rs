@@ -71,32 +71,24 @@ pub(super) fn add(
         id: add.id.clone(),
         secret: add.secret.clone(),
         salt: Bytes::copy_from_slice(&add.salt),
-        former_scopes: Vec::new(),
         link: add.link.as_deref().map(|terms| Box::new(copy_terms(terms, context.by))),
-        user: None,
         maker,
-        maker_name: String::new(),
-        withheld: Vec::new(),
         memberships: key_group::describe_memberships(groups),
+        ..v1::AddKey::default()
     };
     let link = record.link.as_deref().map(|terms| Box::new(terms.redacted()));
     store(draft, number, ClientKey { record, ..Default::default() }, grants)?;
-    let (public_key, greeting, secret, salt) = Default::default();
     let names = add.group_names().to_vec();
     let memberships = (!names.is_empty()).then(|| Box::new(v1::Memberships { numbers: Vec::new(), names }));
     let redacted = v1::AddKey {
-        public_key,
-        greeting,
-        secret,
-        salt,
-        former_scopes: Vec::new(),
+        name: add.name.clone(),
+        grants: add.grants.clone(),
+        until_ms: add.until_ms,
+        id: add.id.clone(),
         link,
-        user: None,
         maker,
-        maker_name: String::new(),
-        withheld: Vec::new(),
         memberships,
-        ..add.clone()
+        ..v1::AddKey::default()
     };
     note(draft, context, Kind::AddKey(redacted), 0)?;
     Ok(Applied::Configured)
@@ -241,6 +233,29 @@ pub(super) fn remove(draft: &mut Draft<'_>, number: u64) -> Result<(), BackendEr
     draft.remove(link_use::key(number))?;
     draft.access().clients.remove(number);
     user::remove_access_keys(draft, &key.record.id)
+}
+
+/// Ends the secret with which a key was made, its id and its access keys. Its child keys stay. The caller stores the key.
+pub(super) fn end_own_secret(draft: &mut Draft<'_>, key: &mut ClientKey) -> Result<(), BackendError> {
+    let record = &mut key.record;
+    record.public_key.clear();
+    record.greeting.clear();
+    record.secret.clear();
+    user::remove_access_keys(draft, &std::mem::take(&mut record.id))
+}
+
+/// Stores a key together with its password and child keys.
+pub(super) fn store_with_logins(
+    draft: &mut Draft<'_>,
+    number: u64,
+    mut key: ClientKey,
+) -> Result<(), BackendError> {
+    let row_key = client_key::logins_key(number);
+    let row = key.logins.encode_to_vec();
+    // Decoded again, because a slice of the command would keep the whole message in memory.
+    key.logins = client_key::decode_logins(&row_key, &row)?.1;
+    draft.set(row_key, row.into())?;
+    store(draft, number, key, Vec::new())
 }
 
 /// Returns the rights that are granted in each scope. `None` if a grant is invalid or there are too many.

@@ -7,9 +7,9 @@ use super::hard_links::spread::Spread;
 use super::quota::{self, Charge};
 use super::receipt::{self, Verdict};
 use super::{
-    CommandContext, admit, alerts, authorities, backup, change_token, client_key, collect, commit, copy_file,
-    expire, history, key_group, login, mount, put, remove, retire, set_placement, set_setting, subscription,
-    transaction, user,
+    CommandContext, administrator, admit, alerts, authorities, backup, change_token, client_key, collect,
+    commit, copy_file, expire, history, key_group, login, mount, put, remove, retire, set_placement,
+    set_setting, subscription, transaction, user,
 };
 use crate::catalogue::applied::Applied;
 use crate::catalogue::rows::operation;
@@ -170,6 +170,7 @@ fn execute(
         Some(Kind::GrantKey(grant)) => client_key::grant(draft, context, grant),
         Some(Kind::AdoptKey(adopt)) => client_key::adopt(draft, context, adopt),
         Some(Kind::ChangeGroup(change)) => key_group::apply(draft, context, change),
+        Some(Kind::SetAdministrator(set)) => administrator::apply(draft, context, set),
         Some(Kind::EndKey(end)) => client_key::end(draft, context, end),
         Some(Kind::ChangeLogin(change)) => login::apply(draft, context, change),
         Some(Kind::Users(change)) => user::apply(draft, context, change),

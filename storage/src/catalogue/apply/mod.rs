@@ -24,6 +24,7 @@
 //!   grouped. Limits come from the rules of the cluster's [`level`](gossamer_records::level), as constants may change with a release.
 
 mod acl;
+mod administrator;
 mod admit;
 mod alerts;
 mod authorities;

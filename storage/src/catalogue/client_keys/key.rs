@@ -38,6 +38,16 @@ impl ClientKey {
         group::is_name(&self.record.name)
     }
 
+    /// Whether it belongs to a person who has signed in.
+    pub fn is_person(&self) -> bool {
+        self.logins.password.is_some()
+    }
+
+    /// Whether it is the root user of MinIO mode, whose secret is given at each start.
+    pub fn is_root_user(&self) -> bool {
+        !self.record.salt.is_empty() && !self.is_user()
+    }
+
     /// Returns the number of the key with which it ends, or [`MEMBER`].
     pub fn maker(&self) -> u64 {
         self.record.link.as_ref().map_or(self.record.maker, |terms| terms.maker)
@@ -61,13 +71,14 @@ impl ClientKey {
         self.grants.get(scope).copied().filter(|_| !self.asleep.contains_key(scope))
     }
 
-    /// Returns its own grants whose scopes begin with `prefix`, sorted.
+    /// Returns its own grants whose scopes begin with `prefix`, sorted. An administrator has one for everything.
     pub(super) fn list_grants_below<'a>(&'a self, prefix: &str) -> impl Iterator<Item = (&'a str, Rights)> {
         let from: (Bound<&str>, Bound<&str>) = (Bound::Included(prefix), Bound::Unbounded);
         let grants =
             self.grants.range::<str, _>(from).take_while(move |(scope, _)| scope.starts_with(prefix));
-        grants
-            .filter(|(scope, _)| !self.asleep.contains_key(*scope))
-            .map(|(scope, rights)| (scope.as_str(), *rights))
+        let awake = grants.filter(|(scope, _)| !self.asleep.contains_key(*scope));
+        let implied =
+            (self.record.is_administrator && prefix.is_empty()).then_some((EVERYTHING, Rights::OWN));
+        implied.into_iter().chain(awake.map(|(scope, rights)| (scope.as_str(), *rights)))
     }
 }

@@ -9,6 +9,7 @@ use gossamer_records::subscription;
 use gossamer_records::v1::{self, command::Kind, history_change};
 
 use super::{ClientKeys, Missing};
+use crate::catalogue::administrators::Administrators;
 use crate::catalogue::links::{self, GuardedLink};
 use crate::catalogue::users::Users;
 
@@ -39,6 +40,7 @@ impl Requester<'_> {
             // The refusal names no scope, because the requester may not know where else the key has rights.
             // Whoever ends a key ends its memberships, and those of a group are not the business of the owners of its folders.
             Some((_, key)) if key.is_group() || key.record.memberships.is_some() => owns(EVERYTHING),
+            Some((_, key)) if key.record.is_administrator => owns(EVERYTHING),
             Some((_, key)) if !key.grants.is_empty() => {
                 let owns_all = key.grants.keys().try_for_each(|scope| owns(scope));
                 owns_all.map_err(|_| Missing::Rights(Rights::OWN, EVERYTHING.to_owned()))
@@ -91,16 +93,16 @@ impl Requester<'_> {
             Kind::Unsubscribe(end) => owns(subscription::scope(&end.prefix)),
             Kind::History(change) => self.check_history(change),
             Kind::Mount(change) => clients.judge_mount(by, change),
+            Kind::SetSetting(_) | Kind::Alerts(_) => Administrators(clients).check(by),
             Kind::NoteProgress(_)
             | Kind::AddQueueServer(_)
             | Kind::ChangeAuthorities(_)
             | Kind::SetPlacement(_)
             | Kind::SetPartner(_)
             | Kind::Backup(_)
-            | Kind::Alerts(_)
             | Kind::Admit(_)
             | Kind::Retire(_)
-            | Kind::SetSetting(_)
+            | Kind::SetAdministrator(_)
             | Kind::ChangeToken(_)
             | Kind::Mark(_)
             | Kind::Collect(_)

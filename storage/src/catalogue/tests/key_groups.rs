@@ -25,7 +25,7 @@ fn start() -> Store {
 }
 
 /// Also checks that a node which starts now has the same keys.
-fn read_clients(store: &Store) -> ClientKeys {
+pub(super) fn read_clients(store: &Store) -> ClientKeys {
     let clients = store.catalogue.access().unwrap().clients.clone();
     assert!(clients == ClientKeys::read(&*store.backend).unwrap());
     clients

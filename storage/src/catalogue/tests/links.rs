@@ -18,7 +18,7 @@ use crate::kv::backend::BackendError;
 const INBOX: &str = "photos/in/";
 
 /// A catalogue in which the person anna reads and writes `photos/`, and her number.
-fn with_person() -> (Store, u64) {
+pub(super) fn with_person() -> (Store, u64) {
     let mut store = Store::new();
     for level in [level::LOGINS, level::GUARDED_LINKS] {
         store.next += 1;
@@ -34,7 +34,7 @@ fn with_person() -> (Store, u64) {
     (store, anna)
 }
 
-fn child(kind: v1::ChildKind, key: u8) -> v1::ChildKey {
+pub(super) fn child(kind: v1::ChildKind, key: u8) -> v1::ChildKey {
     let (public_key, greeting) = (vec![key; 32].into(), vec![key; 16].into());
     v1::ChildKey { kind: kind.into(), public_key, greeting, ..Default::default() }
 }

@@ -1,6 +1,7 @@
 //! Tests of the whole catalogue.
 
 mod access;
+mod administrators;
 mod chunks;
 pub(crate) mod fake;
 mod feed;

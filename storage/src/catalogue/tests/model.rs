@@ -145,6 +145,7 @@ impl Model {
             | Kind::GrantKey(_)
             | Kind::AdoptKey(_)
             | Kind::ChangeGroup(_)
+            | Kind::SetAdministrator(_)
             | Kind::EndKey(_) => {
                 unreachable!("no random entry has these")
             }

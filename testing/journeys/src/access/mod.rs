@@ -38,6 +38,8 @@ fn is_visited(road: Road) -> bool {
         | HardLink => true,
         // These lead to a session or a link, and hashing their passwords would take most of the time.
         Password | Invitation | GuardedLink => false,
+        // It would explain every success of its holder, and so hide the other roads.
+        Administrator => false,
         // No client makes these requests, or they need another machine.
         Unspecified | NoToken | Machines | OpenRelay | OpenTopics | Lifecycle | Hook | Mirror | Backup => {
             false

@@ -2,6 +2,7 @@
 
 use anyhow::{Result, bail};
 use gossamer_actions::access::Remedy;
+use gossamer_client::administrators::Administrators;
 use gossamer_client::groups::Groups;
 use gossamer_proto::v1::user_change::Kind as UserChange;
 use gossamer_proto::v1::{GroupStep, SwitchUser};
@@ -17,6 +18,7 @@ pub(super) fn apply(remedy: Remedy<'_>, office: &mut Office) -> Result<()> {
         Remedy::Leave { group, key } => {
             waiter.wait(Groups(client).change(GroupStep::Leave, group, &[key.to_owned()]))
         }
+        Remedy::RemoveAdministrator(key) => waiter.wait(Administrators(client).remove(key)),
         Remedy::EndKey(key) | Remedy::EndLink(key) => waiter.wait(client.end_key(key)),
         Remedy::EndChild { key, id } => waiter.wait(client.end_children(key, &[id.parse()?])),
         Remedy::DisableUser(id) => {
