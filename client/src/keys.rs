@@ -2,11 +2,13 @@
 
 use bytes::Bytes;
 use gossamer_proto::identity::token::Token;
+use gossamer_proto::input::date;
 use gossamer_proto::level;
+use gossamer_proto::login::DAY_MS;
 use gossamer_proto::rights::Rights;
 use gossamer_proto::v1::{
     AddKey, AdoptKey, ChangeKey, Code, EndKey, Failure, Grant, GrantKey, GrantState, KeyChanged, Keys,
-    NotedChange, Notes, ReadKeys, ReadNotes, change_key::Change, task,
+    NoteUse, NotedChange, Notes, ReadKeys, ReadNotes, change_key::Change, task,
 };
 
 use crate::link::LinkInfo;
@@ -42,6 +44,8 @@ pub struct KeyInfo {
     pub groups: Vec<String>,
     /// Whether it owns everything, whatever it was granted, and changes settings and alerts.
     pub is_administrator: bool,
+    /// The day on which it or one of its child keys was last used, in UTC, such as `2027-03-31`. `None` if no use is known.
+    pub last_used: Option<String>,
 }
 
 impl KeyInfo {
@@ -68,6 +72,8 @@ impl KeyInfo {
             withheld,
             groups,
             is_administrator: key.is_administrator,
+            last_used: (key.used_day > 0)
+                .then(|| date::of_ms(u64::from(key.used_day) * DAY_MS).strftime("%F").to_string()),
             link: link.as_deref().map(LinkInfo::of_wire),
             policies: user.map(|user| user.policies),
         }
@@ -156,6 +162,11 @@ impl Client {
             }
             changed => changed,
         }
+    }
+
+    /// Notes that the keys with these numbers were used today. Only members of the cluster may.
+    pub async fn note_use(&self, keys: Vec<u64>) -> Result<(), AskError> {
+        self.change_key("note the use of keys".to_owned(), Change::Used(NoteUse { keys, day: 0 })).await
     }
 
     /// Revokes a key for ever, together with the keys and links that have it among their makers. Their clients lose their connections.

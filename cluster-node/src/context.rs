@@ -23,6 +23,7 @@ use crate::data::ticket::Tickets;
 use crate::disk::DiskMonitor;
 use crate::fetch::{Holders, Inquiry};
 use crate::identity::Member;
+use crate::key_use::KeyUse;
 use crate::lead::succession::Succession;
 use crate::net::own_address::OwnAddress;
 use crate::net::peers::Peers;
@@ -84,4 +85,5 @@ pub(crate) struct NodeContext {
     pub spread: Arc<Spread>,
     /// The sender of alerts, and the messages that each receiver has got.
     pub alerts: alerts::AlertState,
+    pub key_use: KeyUse,
 }

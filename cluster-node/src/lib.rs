@@ -19,7 +19,7 @@
 //! - [`storage`]: the crate with the node's stores, its [`folder`], its [`identity`], and why it may be [`barred`] from its
 //!   cluster
 //! - [`agreement`]: the level of log entries to which the nodes agree; [`access`]: the keys by which they recognize each other; `rights`:
-//!   what clients with keys and guests may ask for
+//!   what clients with keys and guests may ask for; `key_use`: when each key was last used
 //! - [`rescue`]: recovers files from the folders of dead nodes; [`backup`]: what the backup jobs of this machine need
 //! - [`disk`]: whether its disk has room, answers and takes files
 //! - [`report`]: what the node reports about itself; [`witness`]: observer of what it does
@@ -45,6 +45,7 @@ pub mod enter;
 pub mod exposure;
 pub mod far;
 pub mod fetch;
+mod key_use;
 pub mod lead;
 pub mod neighbours;
 pub mod net;

@@ -78,6 +78,7 @@ pub(crate) fn command(task: &v1::ChangeKey) -> Option<command::Kind> {
         change_key::Change::Adopt(adopt) => command::Kind::AdoptKey(adopt),
         change_key::Change::Group(change) => command::Kind::ChangeGroup(change),
         change_key::Change::Administrator(set) => command::Kind::SetAdministrator(set),
+        change_key::Change::Used(used) => command::Kind::NoteUse(used),
         change_key::Change::End(end) => command::Kind::EndKey(end),
         change_key::Change::Login(change) | change_key::Change::CheckLogin(change) => {
             command::Kind::ChangeLogin(change)

@@ -167,6 +167,7 @@ impl Cluster for Topics {
         });
         if let Some((by, key)) = key {
             let grants = self.grants(by).ok_or(Refusal::Credentials)?;
+            self.node.key_use.note(by);
             return Ok(Account { by, key: Some(key), grants });
         }
         // Some firmware sends a built-in login unless it is given another. But a client that means to use a key must not silently get

@@ -44,6 +44,11 @@ pub const fn is_invited(by: u64) -> bool {
     by & INVITED != 0
 }
 
+/// Returns the number of the day, in UTC and since 1970.
+pub fn day_of(unix_ms: u64) -> u32 {
+    u32::try_from(unix_ms / DAY_MS).unwrap_or(u32::MAX)
+}
+
 /// Names a child key, and is no secret: the beginning of its public key. S3 clients use it as the id of an S3 key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ChildId(pub u64);

@@ -62,6 +62,9 @@ struct Row {
     /// It owns everything, whatever the lists say.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     is_administrator: bool,
+    /// The day, in UTC.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    last_used: Option<String>,
 }
 
 pub(super) async fn run(common: &Common, action: KeyAction) -> Result<(), Failure> {
@@ -284,13 +287,14 @@ fn print(common: &Common, keys: Vec<KeyInfo>) -> Result<(), Failure> {
     table::lines(&lines, &[]).iter().try_for_each(|line| show::line(line))
 }
 
-/// One line for each folder. The first one also has the name, when the key ends, its maker and its groups.
+/// One line for each folder. The first one also has the name, and remarks on the whole key.
 fn lines(key: &KeyInfo) -> Vec<Vec<String>> {
     let until = key.until_ms.map(|until| format!("until {}", size::minute(until)));
     let maker = key.maker.as_ref().map(|maker| format!("by {maker}"));
     let groups = (!key.groups.is_empty()).then(|| format!("in {}", key.groups.join(" ")));
     let role = key.is_administrator.then(|| "administrator".to_owned());
-    let remarks: Vec<String> = [role, until, maker, groups].into_iter().flatten().collect();
+    let used = key.last_used.as_ref().map(|day| format!("last used {day}"));
+    let remarks: Vec<String> = [role, until, maker, groups, used].into_iter().flatten().collect();
     let mut head = Some((key.name.clone(), (!remarks.is_empty()).then(|| remarks.join(", "))));
     let mut line = |rights: String, scope: &str| {
         let (name, remarks) = head.take().unwrap_or_default();
@@ -347,6 +351,7 @@ impl Row {
             maker: key.maker,
             groups: key.groups,
             is_administrator: key.is_administrator,
+            last_used: key.last_used,
             withheld: key.withheld.iter().map(|scope| shown(scope).to_owned()).collect(),
         }
     }

@@ -15,6 +15,7 @@ mod users;
 
 use gossamer_proto::identity::trust::Trust;
 use gossamer_proto::limits::RPC;
+use gossamer_proto::login::day_of;
 use gossamer_proto::v1::{self, Code, change_key::Change, command::Kind, outcome};
 use gossamer_proto::{group, level};
 
@@ -22,9 +23,9 @@ use super::Lead;
 use super::clock::median_ms;
 use super::level::lacks;
 use super::tasks::failed_change;
-use crate::rights;
 use crate::steal::answer::{Answer, definite, unavailable};
 use crate::storage::catalogue::Applied;
+use crate::{key_use, rights};
 
 /// Whether any key has a date on which it ends.
 pub(super) fn have_dates(lead: &Lead) -> bool {
@@ -49,6 +50,18 @@ pub(super) async fn end_due(lead: &Lead, term: u64) {
             other => tracing::info!(name, ?other, "an expired key has not been removed yet"),
         }
     }
+}
+
+/// Notes today for the keys that do not have it yet. Several nodes may report the same key.
+async fn note_use(lead: &Lead, used: v1::NoteUse, term: u64) -> Answer {
+    let day = day_of(lead.agreed_ms().unwrap_or_else(|| lead.node.world.clock.unix_ms()));
+    let keys = key_use::keep_outdated(&lead.node, used.keys, day);
+    if !keys.is_empty()
+        && let Err(error) = lead.propose(Kind::NoteUse(v1::NoteUse { keys, day }), term).await
+    {
+        return unavailable(error);
+    }
+    Answer::Done(outcome::Kind::KeyChanged(v1::KeyChanged {}))
 }
 
 /// Changes a key.
@@ -76,6 +89,7 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
         Some(Change::Users(change)) => return users::change(lead, operation, change, term).await,
         Some(Change::Group(change)) => return groups::change(lead, operation, change, term).await,
         Some(Change::Administrator(set)) => return administrators::change(lead, operation, set, term).await,
+        Some(Change::Used(used)) => return note_use(lead, used, term).await,
         _ => {}
     }
     if matches!(kind, Kind::AdoptKey(_))
@@ -94,6 +108,7 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
         add.maker_name.clear();
         add.withheld.clear();
         add.is_administrator = false;
+        add.used_day = 0;
         let Some(access) = lead.node.catalogue.access() else { return unavailable("no catalogue here yet") };
         let inherited = access.clients.keys.get(&operation.by).map_or(0, |maker| maker.record.until_ms);
         add.until_ms = [add.until_ms, inherited].into_iter().filter(|ms| *ms > 0).min().unwrap_or(0);

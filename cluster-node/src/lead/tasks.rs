@@ -53,6 +53,7 @@ pub(super) async fn run(lead: Arc<Lead>, mut claims: mpsc::Receiver<Claim>, shut
 
 async fn perform(lead: &Lead, claim: &Claim) -> Answer {
     let term = claim.term;
+    lead.node.key_use.note(claim.by);
     if claim.by != MEMBER
         && let Some(refused) = Box::pin(refusal(lead, claim.by, &claim.task)).await
     {

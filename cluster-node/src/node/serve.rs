@@ -25,7 +25,7 @@ use crate::raft::BarrierError;
 use crate::storage::kv::backend::Backend;
 use crate::storage::{collect, repair, scrub, trim_log, undo_space, watchdog};
 use crate::topics::Topics;
-use crate::{access, alerts, data, lead, read, report, steal, topics};
+use crate::{access, alerts, data, key_use, lead, read, report, steal, topics};
 
 /// Number of queue servers that may hand out all offered credits at the same time.
 const MAX_BUSY_QUEUE_SERVERS: usize = 4;
@@ -153,6 +153,7 @@ impl Node {
         work.spawn(node.raft.clone().refill(stop.clone()));
         work.spawn(until_stopped(stop, standing::run(node.clone())));
         work.spawn(until_stopped(stop, alerts::run(node.clone())));
+        work.spawn(until_stopped(stop, key_use::run(node.clone())));
         let expect = Expect(node.peers.target(node.member.node_id));
         let raft = node.raft.service().server();
         let service = Service {

@@ -102,6 +102,7 @@ impl Node {
             reported: ReportedQueues::new(config.told.clone()),
             guests: Guests::default(),
             alerts: crate::alerts::AlertState::new(config.alert_minute),
+            key_use: crate::key_use::KeyUse::default(),
             tickets: Arc::new(Tickets::new(&config.world)),
             holders: Holders::new(
                 member.node_id,

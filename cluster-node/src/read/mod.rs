@@ -205,6 +205,7 @@ impl Server {
     }
 
     fn judge(&self, by: u64, task: &task::Kind) -> Served {
+        self.node.key_use.note(by);
         if let Some(refusal) = rights::refusal(&self.node.catalogue, by, task) {
             return refusal.into();
         }

@@ -77,8 +77,9 @@ function line(key, keys, done) {
   const members = key.holder === 'group' ? ` · members: ${listMembers(keys, key.name).join(', ') || 'none'}` : '';
   const until = key.until ? ` · until ${moment(Date.parse(key.until))}` : '';
   const maker = key.maker ? ` · by ${key.maker}` : '';
+  const used = key.last_used ? ` · last used ${key.last_used}` : '';
   const badge = [key.holder === 'invited' && 'invited', key.is_administrator && 'administrator'].filter(Boolean).map((text) => el('span.badge', {}, text));
-  return el('li', {}, key.link ? describeLink(key.link) : el('div', {}, el('b', {}, key.name), badge, el('p.soft', {}, rights(key) + until + maker + joined + members)),
+  return el('li', {}, key.link ? describeLink(key.link) : el('div', {}, el('b', {}, key.name), badge, el('p.soft', {}, rights(key) + until + maker + joined + members + used)),
     el('div.buttons', {},
       (key.is_administrator ? session.is_owner : may('own', '/')) && !/^(link-|@)/.test(key.name) && el('button', { type: 'button', 'aria-label': `Invite ${key.name} to choose a password`, onclick: () => invite(key.name, [], done) },
         key.holder === 'program' ? 'Invite' : 'Invite again'),

@@ -65,6 +65,8 @@ struct KeyResponse {
     groups: Vec<String>,
     /// It owns everything, whatever the lists say.
     is_administrator: bool,
+    /// The day, in UTC.
+    last_used: Option<String>,
 }
 
 /// The answer to a change after which access has not ended as it was meant to.
@@ -113,6 +115,7 @@ impl KeyResponse {
             maker: key.maker,
             groups: key.groups,
             is_administrator: key.is_administrator,
+            last_used: key.last_used,
             withheld: key.withheld.iter().map(|scope| shown(scope).to_owned()).collect(),
             name: key.name,
             asleep: key.asleep,

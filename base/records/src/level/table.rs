@@ -244,6 +244,10 @@ pub const LEVELS: &[Level] = &[
             ("AddKey", &[541]),
             ("Command", &[541]),
             ("SetAdministrator", &[1, 2]),
+            // The last use of keys.
+            ("AddKey", &[542]),
+            ("Command", &[542]),
+            ("NoteUse", &[1, 2]),
             // Far replicas.
             ("Admit", &[420, 421]),
             ("FarState", &[1, 2]),

@@ -69,8 +69,11 @@ fn all_machines_lost() {
     clients.up(&["h2"]);
     wait_lasting("the run to be resumed", || job()["age_ms"].as_u64());
     let shown = || {
-        [["key", "ls"], ["ls", "trips/"], ["snapshot", "ls"]]
-            .map(|args| clients.run("h4", &[&args[..], &["--json"]].concat()).ok().text())
+        let list = |args: [&str; 2]| clients.run("h4", &[&args[..], &["--json"]].concat()).ok().json();
+        let mut lists = [["key", "ls"], ["ls", "trips/"], ["snapshot", "ls"]].map(list);
+        // A use may have been noted after the backup began.
+        lists[0].iter_mut().for_each(|key| drop(key.as_object_mut().unwrap().remove("last_used")));
+        lists
     };
     let before = shown();
     clients.put("h4", "trips/too-late", 3, 100);

@@ -187,3 +187,30 @@ async fn links_end() {
     assert_eq!(owner.send("DELETE", &format!("/api/links/{key}"), "").await.status, 204);
     assert_eq!(friend.get(url).await.status, 404);
 }
+
+/// A key shows the day of its last use. Many requests cost one entry of the log.
+#[tokio::test(flavor = "multi_thread")]
+async fn keys_show_their_last_use() {
+    let cluster = Cluster::start().await;
+    cluster.key("idle", &[("photos/", Rights::READ)]).await;
+    let key = cluster.key("anna", &[("photos/", Rights::READ)]).await;
+    let anna = Browser::signed_in(cluster.pages[0], &key.to_string()).await;
+    let store =
+        async || cluster.client.put_bytes("photos/a", "x".into(), Default::default()).await.unwrap().version;
+    let find_day = async |name| cluster.client.find_holder(name).await.unwrap().unwrap().last_used;
+    let before = store().await;
+    let use_key = async {
+        let mut requests = 0;
+        while requests < 20 || find_day("anna").await.is_none() {
+            assert_eq!(anna.get("/api/files?prefix=photos/").await.status, 200);
+            requests += 1;
+            sleep(Duration::from_millis(50)).await;
+        }
+    };
+    timeout(Duration::from_secs(60), use_key).await.unwrap();
+    // The leader's upkeep adds a few entries.
+    assert!(store().await - before < 10);
+    let stored_ms = cluster.client.noted_changes().await.unwrap()[0].unix_ms;
+    assert!(find_day("anna").await.unwrap()[..] >= gossamer_client::json::time(stored_ms)[..10]);
+    assert_eq!(find_day("idle").await, None);
+}

@@ -197,6 +197,17 @@ fn set_maker(draft: &mut Draft<'_>, number: u64, maker: u64) -> Result<(), Backe
     store(draft, number, key, Vec::new())
 }
 
+/// Notes the day on which keys were used. The audit log leaves this out.
+pub(super) fn note_use(draft: &mut Draft<'_>, used: &v1::NoteUse) -> Result<Applied, BackendError> {
+    for number in &used.keys {
+        let Some(key) = draft.access().clients.keys.get_mut(number).map(Arc::make_mut) else { continue };
+        key.record.used_day = used.day;
+        let row = key.record.encode_to_vec();
+        draft.set(client_key::key(*number), row.into())?;
+    }
+    Ok(Applied::Configured)
+}
+
 /// Ends a key for ever, with its child keys and all that have it among their makers. A new key may reuse its name.
 pub(super) fn end(
     draft: &mut Draft<'_>,

@@ -171,6 +171,7 @@ fn execute(
         Some(Kind::AdoptKey(adopt)) => client_key::adopt(draft, context, adopt),
         Some(Kind::ChangeGroup(change)) => key_group::apply(draft, context, change),
         Some(Kind::SetAdministrator(set)) => administrator::apply(draft, context, set),
+        Some(Kind::NoteUse(used)) => client_key::note_use(draft, used),
         Some(Kind::EndKey(end)) => client_key::end(draft, context, end),
         Some(Kind::ChangeLogin(change)) => login::apply(draft, context, change),
         Some(Kind::Users(change)) => user::apply(draft, context, change),

@@ -103,6 +103,7 @@ impl Requester<'_> {
             | Kind::Admit(_)
             | Kind::Retire(_)
             | Kind::SetAdministrator(_)
+            | Kind::NoteUse(_)
             | Kind::ChangeToken(_)
             | Kind::Mark(_)
             | Kind::Collect(_)

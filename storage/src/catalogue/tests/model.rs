@@ -146,6 +146,7 @@ impl Model {
             | Kind::AdoptKey(_)
             | Kind::ChangeGroup(_)
             | Kind::SetAdministrator(_)
+            | Kind::NoteUse(_)
             | Kind::EndKey(_) => {
                 unreachable!("no random entry has these")
             }
