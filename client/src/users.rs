@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::identity::token::{NameError, Token};
+use gossamer_proto::level;
 use gossamer_proto::name::{LABEL_BYTES, is_label};
 use gossamer_proto::v1::{self, change_key::Change, task, user_change};
 use gossamer_world::Random;
@@ -26,7 +27,9 @@ pub struct Credential {
     pub secret: String,
     /// Set if the key is a user.
     pub user: Option<v1::S3User>,
-    /// Those of the user's policies that are stored.
+    /// The user's groups, without their members.
+    pub groups: Vec<v1::UserGroup>,
+    /// Those policies of the user and its groups that are stored.
     pub policies: Vec<v1::NamedPolicy>,
     /// Set if the id is that of an access key.
     pub access_key: Option<v1::AccessKey>,
@@ -43,6 +46,8 @@ pub struct Directory {
     pub policies: Vec<v1::NamedPolicy>,
     /// By id.
     pub access_keys: Vec<v1::AccessKey>,
+    /// By name.
+    pub groups: Vec<v1::UserGroup>,
 }
 
 /// The users of a cluster.
@@ -53,7 +58,8 @@ impl Users<'_> {
     /// Looks up an id.
     pub async fn find(self, id: &str) -> Result<Option<Credential>, AskError> {
         let mut found = self.read(id).await?;
-        let v1::UserList { number, policies, mut access_keys, level } = found.users.unwrap_or_default();
+        let v1::UserList { number, policies, mut access_keys, level, groups } =
+            found.users.unwrap_or_default();
         let access_key = access_keys.pop();
         let key_id = access_key.as_ref().map_or(id, |key| &key.parent);
         let Some(key) = found.keys.pop().filter(|key| key.id == key_id && !key.secret.is_empty()) else {
@@ -67,6 +73,7 @@ impl Users<'_> {
             number,
             secret,
             user: key.user.map(|user| *user),
+            groups,
             policies,
             access_key,
             level,
@@ -76,14 +83,18 @@ impl Users<'_> {
     /// Lists everything.
     pub async fn list(self) -> Result<Directory, AskError> {
         let found = self.read("").await?;
-        let v1::UserList { policies, access_keys, .. } = found.users.unwrap_or_default();
+        let v1::UserList { policies, access_keys, groups, .. } = found.users.unwrap_or_default();
         let users = found.keys.into_iter().filter_map(|key| Some((key.id, *key.user?))).collect();
-        Ok(Directory { users, policies, access_keys })
+        Ok(Directory { users, policies, access_keys, groups })
     }
 
     /// Makes a change. It takes the right to own everything, or a user.
     pub async fn change(self, doing: String, kind: user_change::Kind) -> Result<(), AskError> {
-        self.0.change_key(doing, Change::Users(Box::new(v1::UserChange { kind: Some(kind) }))).await
+        let is_about_group =
+            matches!(kind, user_change::Kind::ChangeGroup(_) | user_change::Kind::BindGroup(_));
+        let needed = if is_about_group { level::GROUPS } else { 0 };
+        let change = Change::Users(Box::new(v1::UserChange { kind: Some(kind) }));
+        self.0.change_key_from(needed, doing, change).await
     }
 
     async fn read(self, id: &str) -> Result<v1::Keys, AskError> {

@@ -17,7 +17,7 @@ use super::user::UserPolicy;
 use super::{AccessRequest, Acl, Action, BucketAccess, Verdict, fits};
 
 /// The actions that give each ability, and how surely.
-const ACTIONS: [(Ability, &str, Extent); 15] = [
+const ACTIONS: [(Ability, &str, Extent); 18] = [
     (Ability::List, "s3:ListBucket", Extent::All),
     (Ability::List, "s3:ListBucketVersions", Extent::Part),
     (Ability::Read, "s3:GetObject", Extent::All),
@@ -30,6 +30,9 @@ const ACTIONS: [(Ability, &str, Extent); 15] = [
     (Ability::Manage, "s3:PutObjectAcl", Extent::Part),
     (Ability::Manage, "admin:CreateUser", Extent::All),
     (Ability::Manage, "admin:EnableUser", Extent::Part),
+    (Ability::Manage, "admin:AddUserToGroup", Extent::Part),
+    (Ability::Manage, "admin:RemoveUserFromGroup", Extent::Part),
+    (Ability::Manage, "admin:EnableGroup", Extent::Part),
     (Ability::Manage, "admin:CreatePolicy", Extent::All),
     (Ability::Manage, "admin:AttachUserOrGroupPolicy", Extent::All),
     (Ability::Manage, "admin:UpdatePolicyAssociation", Extent::All),

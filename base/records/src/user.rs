@@ -14,9 +14,9 @@ pub const CANNED_POLICIES: [&str; 5] = ["consoleAdmin", "diagnostics", "readonly
 pub const MAX_DOCUMENT_BYTES: usize = 20 << 10;
 /// Longest name of a policy, and longest name or description of an access key, in bytes.
 pub const MAX_TEXT_BYTES: usize = 256;
-/// Maximum number of policies of one user.
+/// Maximum number of policies of one user or group.
 pub const MAX_ATTACHED: usize = 64;
-/// Maximum size of all users, policies and access keys. Every node has them in memory, and one answer lists them.
+/// Maximum size of all users, groups, policies and access keys. Every node has them in memory, and one answer lists them.
 pub const MAX_TOTAL_BYTES: usize = 4 << 20;
 
 /// Whether a user may have this id. Policies put it into patterns, so it has no wildcards.
@@ -24,7 +24,7 @@ pub fn is_user_id(id: &str) -> bool {
     rights::is_id(id) && !id.contains(['*', '?'])
 }
 
-/// Whether a policy may have this name. Lists of names have commas between them.
+/// Whether a policy or group may have this name. Lists of names have commas between them.
 pub fn is_policy_name(name: &str) -> bool {
     (1..=MAX_TEXT_BYTES).contains(&name.len())
         && !name.contains(|letter: char| letter == ',' || letter.is_control() || letter.is_whitespace())
@@ -71,6 +71,8 @@ impl Kind {
             }),
             Kind::SwitchUser(_)
             | Kind::Bind(_)
+            | Kind::ChangeGroup(_)
+            | Kind::BindGroup(_)
             | Kind::RemoveUser(_)
             | Kind::RemovePolicy(_)
             | Kind::RemoveAccessKey(_) => self.clone(),

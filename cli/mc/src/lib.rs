@@ -132,7 +132,6 @@ async fn each(
 
 fn missing(command: &str) -> Failure {
     let instead = match command {
-        "admin group" => "Gossamer has no groups: attach the policy to each user",
         "admin config" => "`gossamer config` changes settings",
         "admin heal" => "`gossamer verify` checks all data",
         "admin trace" | "admin logs" => "`gossamer audit` shows who changed what",

@@ -10,8 +10,8 @@ use gossamer_proto::v1::alert_change::Kind as AlertKind;
 use gossamer_proto::v1::backup_change::Kind as BackupKind;
 use gossamer_proto::v1::user_change::Kind as UserKind;
 use gossamer_proto::v1::{
-    AuthorityStep, ChildKey, Grant, GroupStep, NotedChange, change_login::Change, command::Kind,
-    subscription::Target,
+    AuthorityStep, ChildKey, Grant, GroupStep, NotedChange, UserGroupStep, change_login::Change,
+    command::Kind, subscription::Target,
 };
 use serde::Serialize;
 
@@ -252,6 +252,20 @@ fn user_change(change: UserKind) -> (&'static str, String, String) {
             return ("policies detached", bind.id, bind.detached.join(", "));
         }
         UserKind::Bind(bind) => return ("policies attached", bind.id, bind.attached.join(", ")),
+        UserKind::BindGroup(bind) => {
+            let (what, name, policies) = user_change(UserKind::Bind(bind));
+            return (what, format!("group {name}"), policies);
+        }
+        UserKind::ChangeGroup(change) => {
+            let what = match change.step() {
+                UserGroupStep::Join | UserGroupStep::Unspecified => "user group joined",
+                UserGroupStep::Leave => "user group left",
+                UserGroupStep::Remove => "user group removed",
+                UserGroupStep::Enable => "user group enabled",
+                UserGroupStep::Disable => "user group disabled",
+            };
+            return (what, change.name, change.members.join(", "));
+        }
         UserKind::RemoveUser(id) => ("user removed", id),
         UserKind::PutPolicy(put) => ("policy stored", put.name),
         UserKind::RemovePolicy(name) => ("policy removed", name),

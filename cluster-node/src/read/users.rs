@@ -1,9 +1,12 @@
 //! Tells S3 gateways about users, their policies, and access keys. Only members may ask.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use gossamer_proto::v1;
 
 use crate::storage::catalogue::client_keys::ClientKeys;
+use crate::storage::catalogue::user_groups::UserGroups;
 use crate::storage::catalogue::users::Users;
 
 /// The key for which an id stands, with its secret and all that limits it.
@@ -12,15 +15,35 @@ pub(super) fn describe_credential(clients: &ClientKeys, id: &str, level: u32) ->
     let Some(key) = reveal_login(clients, access_key.as_ref().map_or(id, |key| &key.parent)) else {
         return v1::Keys::default();
     };
-    let attached = key.user.iter().flat_map(|user| &user.policies);
-    let stored = attached.filter_map(|name| clients.user_rows.policies.get(name));
+    let (policies, groups) =
+        key.user.as_ref().map(|user| collect_policies(clients, &key.id, user)).unwrap_or_default();
     let users = v1::UserList {
         number: clients.named(&key.name).map_or(0, |(number, _)| number),
-        policies: stored.map(|policy| v1::NamedPolicy::clone(policy)).collect(),
+        policies,
+        groups,
         access_keys: access_key.into_iter().collect(),
         level,
     };
     v1::Keys { keys: vec![key], next: None, users: Some(users) }
+}
+
+/// Returns the stored policies of a user and of its groups, and these groups without their members.
+pub(super) fn collect_policies(
+    clients: &ClientKeys,
+    id: &String,
+    user: &v1::S3User,
+) -> (Vec<v1::NamedPolicy>, Vec<v1::UserGroup>) {
+    let describe = |group: &v1::UserGroup| v1::UserGroup {
+        name: group.name.clone(),
+        members: Vec::new(),
+        policies: group.policies.clone(),
+        is_disabled: group.is_disabled,
+    };
+    let groups: Vec<v1::UserGroup> = UserGroups(clients).list_of(id).map(describe).collect();
+    let names: BTreeSet<&String> =
+        user.policies.iter().chain(groups.iter().flat_map(|group| &group.policies)).collect();
+    let stored = names.into_iter().filter_map(|name| clients.user_rows.policies.get(name));
+    (stored.map(|policy| v1::NamedPolicy::clone(policy)).collect(), groups)
 }
 
 /// The key with this id, or with this child key for S3. Its `id`, `secret` and `salt` are those of that login.
@@ -45,6 +68,7 @@ pub(super) fn list(clients: &ClientKeys) -> v1::Keys {
     let users = v1::UserList {
         policies: clients.user_rows.policies.values().map(|policy| v1::NamedPolicy::clone(policy)).collect(),
         access_keys: clients.user_rows.access_keys.values().map(|key| redact(key)).collect(),
+        groups: clients.user_rows.groups.values().map(|group| v1::UserGroup::clone(group)).collect(),
         ..v1::UserList::default()
     };
     v1::Keys { keys: keys.collect(), next: None, users: Some(users) }

@@ -1,6 +1,7 @@
 //! The policies of users, of access keys and of temporary credentials. They have the language of bucket policies, but name no principal, and
 //! can allow everything.
 
+mod attached;
 mod canned;
 mod names;
 #[cfg(test)]
@@ -8,6 +9,7 @@ mod tests;
 
 use gossamer_proto::level;
 
+pub use self::attached::Attached;
 pub use self::canned::find_document;
 use super::PolicyError::{self, Malformed, Unsupported};
 use super::json::{Fields, Json};

@@ -53,6 +53,7 @@ mod replace;
 mod rows;
 #[cfg(test)]
 pub(crate) mod tests;
+pub mod user_groups;
 pub mod users;
 
 use std::sync::Arc;

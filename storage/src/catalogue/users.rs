@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use gossamer_records::group::{MAX_MEMBERS_AT_ONCE, MAX_PER_KEY};
 use gossamer_records::name::is_label;
 use gossamer_records::rights::{self, EVERYTHING, GREETING_BYTES, KEYS, PUBLIC_BYTES, Rights, SALT_BYTES};
 use gossamer_records::user::{
@@ -20,6 +21,7 @@ use prost::Message;
 
 use super::client_keys::{ClientKey, ClientKeys, Missing};
 use super::rows::{message, user as rows};
+use super::user_groups::UserGroups;
 use crate::kv::backend::{Backend, BackendError, prefix_end};
 
 /// The stored policies by name, and the access keys by id.
@@ -29,6 +31,8 @@ pub struct UserRows {
     pub policies: BTreeMap<String, Arc<v1::NamedPolicy>>,
     /// With their secrets.
     pub access_keys: BTreeMap<String, Arc<v1::AccessKey>>,
+    /// The groups of users, by name.
+    pub groups: BTreeMap<String, Arc<v1::UserGroup>>,
 }
 
 impl UserRows {
@@ -43,7 +47,25 @@ impl UserRows {
             let key: v1::AccessKey = message(value, "an access key")?;
             all.access_keys.insert(key.id.clone(), Arc::new(key));
         }
+        for (_, value) in scan(rows::GROUP_KIND)? {
+            let group: v1::UserGroup = message(value, "a group of users")?;
+            all.groups.insert(group.name.clone(), Arc::new(group));
+        }
         Ok(all)
+    }
+
+    /// Returns the policies that a user or group has after a change.
+    pub(super) fn rebind(&self, former: &[String], bind: &v1::BindPolicies) -> Result<Vec<String>, Refusal> {
+        if let Some(name) = bind.attached.iter().chain(&bind.detached).find(|it| !self.has_policy(it)) {
+            return Err(Refusal::NoPolicy(name.clone()));
+        }
+        let kept = former.iter().filter(|name| !bind.detaches_others && !bind.detached.contains(name));
+        let policies: BTreeSet<String> = kept.chain(&bind.attached).cloned().collect();
+        require(
+            policies.len().max(bind.attached.len() + bind.detached.len()) <= MAX_ATTACHED,
+            Refusal::Attached,
+        )?;
+        Ok(Vec::from_iter(policies))
     }
 
     fn has_policy(&self, name: &str) -> bool {
@@ -59,6 +81,16 @@ pub enum Refusal {
     NoUser(String),
     #[error("there is no policy {0}")]
     NoPolicy(String),
+    #[error("there is no group {0}")]
+    NoGroup(String),
+    #[error("the group {0} has members; remove them first")]
+    GroupInUse(String),
+    #[error("the policy is attached to the group {0}; detach it first")]
+    PolicyOfGroup(String),
+    #[error(
+        "a user is in at most {MAX_PER_KEY} groups, and one change names at most {MAX_MEMBERS_AT_ONCE} users"
+    )]
+    Members,
     #[error("there is no access key {0}")]
     NoAccessKey(String),
     #[error("another key has the id {0}")]
@@ -73,14 +105,14 @@ pub enum Refusal {
     Id,
     #[error("a secret must have 8 to 1024 bytes, and no control characters")]
     Secret,
-    #[error("the name of a policy has 1 to {MAX_TEXT_BYTES} bytes, and no comma or space")]
+    #[error("the name of a policy or group has 1 to {MAX_TEXT_BYTES} bytes, and no comma or space")]
     PolicyName,
     #[error("a policy has at most {MAX_DOCUMENT_BYTES} bytes, and a name or description {MAX_TEXT_BYTES}")]
     Length,
-    #[error("a user has at most {MAX_ATTACHED} policies")]
+    #[error("a user or group has at most {MAX_ATTACHED} policies")]
     Attached,
     #[error(
-        "a cluster has at most {KEYS} keys, and {MAX_TOTAL_BYTES} bytes of users, policies and access keys"
+        "a cluster has at most {KEYS} keys, and {MAX_TOTAL_BYTES} bytes of users, groups, policies and access keys"
     )]
     Full,
     #[error("the request is malformed")]
@@ -103,6 +135,10 @@ pub enum Effect {
     PutAccessKey(v1::AccessKey),
     /// Removes the access key with this id.
     RemoveAccessKey(String),
+    /// Adds or replaces a group.
+    PutGroup(v1::UserGroup),
+    /// Removes the group of this name.
+    RemoveGroup(String),
 }
 
 /// The users among the keys of a cluster.
@@ -144,6 +180,8 @@ impl<'a> Users<'a> {
                 return self.edit(&switch.id, |_, user| user.is_disabled = switch.is_disabled);
             }
             Kind::Bind(bind) => self.plan_binding(bind)?,
+            Kind::ChangeGroup(change) => UserGroups(self.0).plan(change)?,
+            Kind::BindGroup(bind) => UserGroups(self.0).plan_binding(bind)?,
             Kind::RemoveUser(id) => Effect::RemoveUser(self.find(id)?.0),
             Kind::PutPolicy(policy) => {
                 require(user::is_policy_name(&policy.name), Refusal::PolicyName)?;
@@ -194,19 +232,9 @@ impl<'a> Users<'a> {
     }
 
     fn plan_binding(self, bind: &v1::BindPolicies) -> Result<Effect, Refusal> {
-        let former = self.find(&bind.id)?.1.record.user.iter().flat_map(|user| &user.policies);
-        if let Some(name) =
-            bind.attached.iter().chain(&bind.detached).find(|it| !self.0.user_rows.has_policy(it))
-        {
-            return Err(Refusal::NoPolicy(name.clone()));
-        }
-        let kept = former.filter(|name| !bind.detaches_others && !bind.detached.contains(name));
-        let policies: BTreeSet<String> = kept.chain(&bind.attached).cloned().collect();
-        require(
-            policies.len().max(bind.attached.len() + bind.detached.len()) <= MAX_ATTACHED,
-            Refusal::Attached,
-        )?;
-        self.edit(&bind.id, |_, user| user.policies = policies.into_iter().collect())
+        let former = self.find(&bind.id)?.1.record.user.as_ref().map_or(&[][..], |user| &user.policies);
+        let policies = self.0.user_rows.rebind(former, bind)?;
+        self.edit(&bind.id, |_, user| user.policies = policies)
     }
 
     fn plan_policy_removal(self, name: &String) -> Result<Effect, Refusal> {
@@ -215,6 +243,9 @@ impl<'a> Users<'a> {
             |key: &ClientKey| key.record.user.as_ref().is_some_and(|user| user.policies.contains(name));
         if let Some((_, key)) = self.list().find(|(_, key)| has_it(key)) {
             return Err(Refusal::PolicyInUse(key.record.id.clone()));
+        }
+        if let Some(group) = self.0.user_rows.groups.values().find(|group| group.policies.contains(name)) {
+            return Err(Refusal::PolicyOfGroup(group.name.clone()));
         }
         let is_canned =
             CANNED_POLICIES.contains(&name.as_str()) && !self.0.user_rows.policies.contains_key(name);
@@ -230,7 +261,7 @@ impl<'a> Users<'a> {
         Ok(Effect::ChangeUser(number, record))
     }
 
-    fn find(self, id: &str) -> Result<(u64, &'a ClientKey), Refusal> {
+    pub(super) fn find(self, id: &str) -> Result<(u64, &'a ClientKey), Refusal> {
         self.list().find(|(_, key)| key.record.id == id).ok_or_else(|| Refusal::NoUser(id.to_owned()))
     }
 
@@ -244,7 +275,7 @@ impl<'a> Users<'a> {
     }
 
     fn has_room_for(self, effect: &Effect) -> bool {
-        let UserRows { policies, access_keys } = &self.0.user_rows;
+        let UserRows { policies, access_keys, groups } = &self.0.user_rows;
         let (new, old) = match effect {
             Effect::AddUser(record) => (record.encoded_len(), None),
             Effect::ChangeUser(number, record) => {
@@ -256,13 +287,24 @@ impl<'a> Users<'a> {
             Effect::PutAccessKey(key) => {
                 (key.encoded_len(), access_keys.get(&key.id).map(|it| it.encoded_len()))
             }
-            Effect::RemoveUser(_) | Effect::RemovePolicy(_) | Effect::RemoveAccessKey(_) => return true,
+            // Disabling needs no room, although the flag adds some bytes.
+            Effect::PutGroup(group) => {
+                let old = groups
+                    .get(&group.name)
+                    .map(|it| v1::UserGroup { is_disabled: group.is_disabled, ..(**it).clone() });
+                (group.encoded_len(), old.map(|it| it.encoded_len()))
+            }
+            Effect::RemoveUser(_)
+            | Effect::RemovePolicy(_)
+            | Effect::RemoveAccessKey(_)
+            | Effect::RemoveGroup(_) => return true,
         };
         let users = self.list().map(|(_, key)| key.record.encoded_len());
         let rows = policies
             .values()
             .map(|it| it.encoded_len())
-            .chain(access_keys.values().map(|it| it.encoded_len()));
+            .chain(access_keys.values().map(|it| it.encoded_len()))
+            .chain(groups.values().map(|it| it.encoded_len()));
         let old = old.unwrap_or(0);
         new <= old || users.chain(rows).sum::<usize>() + new - old <= MAX_TOTAL_BYTES
     }

@@ -125,7 +125,7 @@ pub const CLOSED_DEFAULTS: u32 = 5;
 /// The first level at which keys and links depend on their makers, and the link to a folder sleeps when that is gone (ADR 126).
 pub const MAKERS: u32 = 5;
 
-/// The first level at which there are [groups](crate::group).
+/// The first level at which there are [groups](crate::group), and groups of [users](crate::user).
 pub const GROUPS: u32 = 5;
 
 /// The first level at which people can be administrators (ADR 150).

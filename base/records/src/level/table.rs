@@ -240,6 +240,9 @@ pub const LEVELS: &[Level] = &[
             ("ChangeGroup", &[1, 2, 3]),
             ("Command", &[540]),
             ("Memberships", &[1, 2]),
+            // Groups of users.
+            ("ChangeUserGroup", &[1, 2, 3]),
+            ("UserChange", &[541, 542]),
             // Administrators.
             ("AddKey", &[541]),
             ("Command", &[541]),

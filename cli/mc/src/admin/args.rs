@@ -13,7 +13,10 @@ pub(crate) enum Admin {
     /// Manage users
     #[command(subcommand)]
     User(User),
-    /// Manage policies, and give them to users
+    /// Manage groups of users
+    #[command(subcommand)]
+    Group(Group),
+    /// Manage policies, and give them to users and groups
     #[command(subcommand)]
     Policy(Policy),
     /// Manage further keys of users
@@ -31,7 +34,7 @@ pub(crate) enum Admin {
     Other(Vec<String>),
 }
 
-/// A user, policy or key in a store.
+/// A user, group, policy or key in a store.
 #[derive(Args)]
 pub(crate) struct Named {
     pub(super) alias: String,
@@ -67,20 +70,47 @@ pub(crate) enum User {
 }
 
 #[derive(Subcommand)]
+pub(crate) enum Group {
+    /// Add users to a group, which is created if necessary
+    Add {
+        #[command(flatten)]
+        group: Named,
+        #[arg(required = true)]
+        members: Vec<String>,
+    },
+    /// Print the names of all groups
+    #[command(alias = "ls")]
+    List { alias: String },
+    /// Print the status, the policies and the members of a group
+    Info(Named),
+    /// Let the policies of a group only deny
+    Disable(Named),
+    /// Let them allow again
+    Enable(Named),
+    /// Remove users from a group, or an empty group
+    #[command(alias = "rm")]
+    Remove {
+        #[command(flatten)]
+        group: Named,
+        members: Vec<String>,
+    },
+}
+
+#[derive(Subcommand)]
 pub(crate) enum Policy {
     /// Store a policy from a JSON file
     #[command(alias = "add")]
     Create { alias: String, name: String, file: PathBuf },
-    /// Give policies to a user
+    /// Give policies to a user or group
     Attach(Association),
-    /// Take policies from a user
+    /// Take policies from a user or group
     Detach(Association),
-    /// Replace the policies of a user
+    /// Replace the policies of a user or group
     Set {
         alias: String,
         /// Names, with commas between them
         policies: String,
-        #[arg(value_name = "user=NAME")]
+        #[arg(value_name = "user=NAME|group=NAME")]
         holder: String,
     },
     /// Print the names of all policies
@@ -107,7 +137,7 @@ pub(crate) struct Association {
     /// The user
     #[arg(long, short, required_unless_present = "group", conflicts_with = "group")]
     pub(super) user: Option<String>,
-    /// A group; Gossamer has none
+    /// The group
     #[arg(long, short)]
     pub(super) group: Option<String>,
 }

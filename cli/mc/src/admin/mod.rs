@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //! - [`args`]: the arguments; [`api`]: the requests
-//! - [`user`], [`policy`], [`key`], [`quota`], [`server`]: the commands
+//! - [`user`], [`group`], [`policy`], [`key`], [`quota`], [`server`]: the commands
 //!
 //! # Invariants
 //! - The store checks names, secrets and policies.
@@ -10,6 +10,7 @@
 
 mod api;
 pub(super) mod args;
+mod group;
 mod key;
 mod policy;
 pub(super) mod quota;
@@ -25,6 +26,7 @@ pub(super) async fn run(options: &Options, command: Admin) -> Result<(), Failure
     match command {
         Admin::Info { alias } => server::describe(options, &alias).await,
         Admin::User(action) => user::run(options, action).await,
+        Admin::Group(action) => group::run(options, action).await,
         Admin::Policy(action) => policy::run(options, action).await,
         Admin::Accesskey(action) => key::run_accesskey(options, action).await,
         Admin::Bucket(Bucket::Quota(given)) => quota::run(options, given.into()).await,

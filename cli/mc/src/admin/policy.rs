@@ -26,7 +26,7 @@ pub(super) async fn run(options: &Options, action: Policy) -> Result<(), Failure
             let (name, is_group) = match holder.split_once('=') {
                 Some(("user", name)) => (name, false),
                 Some(("group", name)) => (name, true),
-                _ => return Err(failed("the last argument is user=NAME")),
+                _ => return Err(failed("the last argument is user=NAME or group=NAME")),
             };
             let set = request(Method::PUT, "set-user-or-group-policy")
                 .query("policyName", &policies)

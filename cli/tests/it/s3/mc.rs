@@ -3,6 +3,7 @@
 use std::process::Command;
 
 use super::Dev;
+use crate::hosts::Hosts;
 use crate::program::PROGRAM;
 
 /// Lines of a shell, with the exit codes that scripts expect of them.
@@ -55,7 +56,7 @@ const SCRIPT: &[(i32, &str)] = &[
     (0, "mc rb --force m/one m/none && ! mc stat m/one"),
     (0, "mc mb -l m/kept && mc retention set --default GOVERNANCE 1d m/kept && mc tag set m/kept 'a=1&b=2'"),
     (1, "mc retention set GOVERNANCE 1d m/kept"),
-    (0, "! mc admin group add m team app 2>said && grep 'no groups' said"),
+    (0, "! mc admin heal m 2>said && grep 'gossamer verify' said"),
 ];
 
 #[test]
@@ -76,4 +77,35 @@ fn init_job() {
         let output = shell.output().unwrap();
         assert_eq!(output.status.code(), Some(*code), "{line}\n{output:?}");
     }
+}
+
+/// `gossamer access` and the audit log know what a user has through its group.
+#[test]
+fn groups_of_users() {
+    let Some(hosts) = Hosts::on_loopback(1) else { return };
+    let token = hosts.found("h1", "lab");
+    token.wait_level("h1", gossamer_proto::level::GROUPS);
+    token.put("h1", "photos/a", 1, 100);
+    let secret = token.add_key("h1", &["root", "--id", "root", "--own", "/"]).token;
+    let mc = hosts.path("h1").join("mc");
+    std::os::unix::fs::symlink(PROGRAM, &mc).unwrap();
+    let script = format!(
+        "export MC_HOST_m=http://root:{secret}@127.0.0.1:4070 GOSSAMER_TOKEN={}; alias mc={}
+         mc ready m
+         mc admin user add m door 'a long secret'
+         mc admin group add m team door
+         mc admin policy attach m readonly --group team
+         test $(mc admin group ls m) = team
+         mc admin group info m team | grep -x 'Policy: readonly'
+         mc admin user info m door | grep -F 'MemberOf: [team]'
+         gossamer access photos/ | grep 'readonly of the group team'
+         mc admin group disable m team
+         test $(gossamer access photos/ | grep -c door) = 0
+         mc admin group rm m team door
+         mc admin group rm m team
+         gossamer audit | grep -E 'user group removed +team'",
+        token.token,
+        mc.display()
+    );
+    hosts.run("h1", &["sh", "-exc", &script]).ok();
 }

@@ -1,8 +1,11 @@
 //! Changes users, their policies, and access keys.
 
+use gossamer_proto::level;
+use gossamer_proto::v1::user_change::Kind as UserKind;
 use gossamer_proto::v1::{self, Code, command::Kind, outcome};
 
 use crate::lead::Lead;
+use crate::lead::level::lacks;
 use crate::lead::tasks::failed_change;
 use crate::steal::answer::{Answer, definite, unavailable};
 use crate::storage::catalogue::Applied;
@@ -14,6 +17,11 @@ pub(super) async fn change(
     change: Box<v1::UserChange>,
     term: u64,
 ) -> Answer {
+    if matches!(change.kind, Some(UserKind::ChangeGroup(_) | UserKind::BindGroup(_)))
+        && let Some(answer) = lacks(lead, level::GROUPS, "a group").await
+    {
+        return answer;
+    }
     let command = v1::Command { operation: Some(operation), kind: Some(Kind::Users(change.clone())) };
     match lead.node.proposer.propose(command, term).await {
         Ok(Applied::Configured) => Answer::Done(outcome::Kind::KeyChanged(v1::KeyChanged {})),
@@ -32,8 +40,10 @@ pub(super) async fn change(
 fn classify(refusal: &Refusal) -> Code {
     use Refusal::*;
     match refusal {
-        NoUser(_) | NoPolicy(_) | NoAccessKey(_) => Code::NotFound,
-        IdTaken(_) | NameTaken(_) | PolicyInUse(_) => Code::Condition,
-        Canned(_) | Id | Secret | PolicyName | Length | Attached | Full | Malformed => Code::Invalid,
+        NoUser(_) | NoGroup(_) | NoPolicy(_) | NoAccessKey(_) => Code::NotFound,
+        IdTaken(_) | NameTaken(_) | PolicyInUse(_) | PolicyOfGroup(_) | GroupInUse(_) => Code::Condition,
+        Canned(_) | Id | Secret | PolicyName | Length | Attached | Members | Full | Malformed => {
+            Code::Invalid
+        }
     }
 }

@@ -3,10 +3,11 @@
 use gossamer_proto::name::is_folder;
 use gossamer_proto::rights::{self, GUESTS, GUESTS_NAME, Rights};
 use gossamer_proto::v1::{Ability, AccessCursor, AccessRow, Road};
-use gossamer_s3_policy::user::{UserPolicy, find_document};
+use gossamer_s3_policy::user::Attached;
 
 use super::buckets::Buckets;
 use super::{Page, Question, SurveyError, credentials, list_abilities, make_row};
+use crate::read::users::collect_policies;
 use crate::storage::catalogue::client_keys::ClientKey;
 use crate::storage::catalogue::links::GuardedLink;
 use crate::storage::catalogue::reasons::{Origin, Reason, Reasons};
@@ -115,17 +116,17 @@ fn list_special_grants(question: Question<'_>, number: u64, key: &ClientKey) -> 
 
 fn list_policies(question: Question<'_>, buckets: &Buckets, key: &ClientKey) -> Vec<AccessRow> {
     let Some(user) = key.record.user.as_ref().filter(|user| !user.is_disabled) else { return Vec::new() };
-    let read = |name: &String| {
-        let stored = question.access.clients.user_rows.policies.get(name);
-        let stored = stored.map_or(&[][..], |policy| std::slice::from_ref(&**policy));
-        let document = find_document(stored, name).unwrap_or_default();
-        UserPolicy::read_stored(name, &document, &key.record.id, question.node.catalogue.level())
-    };
-    let policies: Vec<UserPolicy> = user.policies.iter().map(read).collect();
+    let (stored, groups) = collect_policies(&question.access.clients, &key.record.id, user);
+    let attached = Attached { user, groups: &groups, stored: &stored };
+    let policies = attached.read(&key.record.id, question.node.catalogue.level());
+    let of_groups = groups.iter().filter(|group| !group.is_disabled && !group.policies.is_empty());
+    let of_groups =
+        of_groups.map(|group| format!("{} of the group {}", group.policies.join(" and "), group.name));
+    let detail = Vec::from_iter(user.policies.iter().cloned().chain(of_groups)).join(", ");
     let openings = buckets.begin_survey(Some(&key.record.name)).ask_user(&policies, question.place);
     let rows = openings.into_iter().map(|opening| AccessRow {
         source: key.record.id.clone(),
-        detail: user.policies.join(", "),
+        detail: detail.clone(),
         is_uncertain: !opening.is_certain,
         ..make_row(Road::UserPolicy, &key.record.name, &opening.may, &opening.place)
     });

@@ -192,7 +192,13 @@ fn find_receiver(change: &NotedChange) -> Option<Receiver<'_>> {
         command::Kind::Users(change) => {
             let gives = matches!(
                 change.kind,
-                Some(UserKind::PutUser(_) | UserKind::Bind(_) | UserKind::AddAccessKey(_))
+                Some(
+                    UserKind::PutUser(_)
+                        | UserKind::Bind(_)
+                        | UserKind::BindGroup(_)
+                        | UserKind::ChangeGroup(_)
+                        | UserKind::AddAccessKey(_)
+                )
             );
             gives.then_some(Receiver::User)
         }

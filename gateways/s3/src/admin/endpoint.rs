@@ -19,6 +19,10 @@ pub(crate) enum Endpoint {
     ListUsers,
     ShowUser,
     SwitchUser,
+    ChangeMembers,
+    ListGroups,
+    ShowGroup,
+    SwitchGroup,
     AddPolicy,
     RemovePolicy,
     ListPolicies,
@@ -69,6 +73,10 @@ impl Endpoint {
             ("GET", "list-users") => ListUsers,
             ("GET", "user-info") => ShowUser,
             ("PUT", "set-user-status") => SwitchUser,
+            ("PUT", "update-group-members") => ChangeMembers,
+            ("GET", "groups") => ListGroups,
+            ("GET", "group") => ShowGroup,
+            ("PUT", "set-group-status") => SwitchGroup,
             ("PUT", "add-canned-policy") => AddPolicy,
             ("DELETE", "remove-canned-policy") => RemovePolicy,
             ("GET", "list-canned-policies") => ListPolicies,
@@ -87,10 +95,8 @@ impl Endpoint {
             ("POST", "service") => ControlService,
             ("PUT", "set-bucket-quota") => SetQuota,
             ("GET", "get-bucket-quota") => GetQuota,
-            _ if path.contains("group") => return Err(no_groups()),
             _ => {
-                let offered =
-                    "only users, policies, access keys, quotas and info; `gossamer config` has the settings";
+                let offered = "only users, groups, policies, access keys, quotas and info; `gossamer config` has the settings";
                 return Err(S3Error::unsupported(&format!("{path} for `mc admin`, {offered}")));
             }
         })
@@ -117,6 +123,11 @@ impl Endpoint {
             ShowUser => "admin:GetUser",
             SwitchUser if query.get("status") == Some("enabled") => "admin:EnableUser",
             SwitchUser => "admin:DisableUser",
+            ChangeMembers => "admin:AddUserToGroup",
+            ListGroups => "admin:ListGroups",
+            ShowGroup => "admin:GetGroup",
+            SwitchGroup if query.get("status") == Some("enabled") => "admin:EnableGroup",
+            SwitchGroup => "admin:DisableGroup",
             AddPolicy => "admin:CreatePolicy",
             RemovePolicy => "admin:DeletePolicy",
             ListPolicies | ListBindings => "admin:ListUserPolicies",
@@ -133,8 +144,4 @@ impl Endpoint {
             GetQuota => "admin:GetBucketQuota",
         }
     }
-}
-
-pub(super) fn no_groups() -> S3Error {
-    S3Error::unsupported("groups: attach the policy to each user")
 }

@@ -24,6 +24,7 @@ pub(super) type Answer = Result<Response<Body>, S3Error>;
 #[derive(Clone, Copy)]
 pub(super) enum Missing {
     User,
+    Group,
     Policy,
     AccessKey,
 }
@@ -32,6 +33,7 @@ impl Missing {
     pub(super) fn describe(self, name: &str) -> S3Error {
         let noun = match self {
             Missing::User => "user",
+            Missing::Group => "group",
             Missing::Policy => "policy",
             Missing::AccessKey => "access key",
         };
@@ -41,6 +43,7 @@ impl Missing {
     fn code(self) -> &'static str {
         match self {
             Missing::User => "XMinioAdminNoSuchUser",
+            Missing::Group => "XMinioAdminNoSuchGroup",
             Missing::Policy => "XMinioAdminNoSuchPolicy",
             Missing::AccessKey => "XMinioInvalidIAMCredentials",
         }
@@ -108,6 +111,7 @@ impl<'a> Exchange<'a> {
     pub(super) async fn change(self, change: user_change::Kind, missing: Missing) -> Result<(), S3Error> {
         let conflict = match change {
             user_change::Kind::RemovePolicy(_) => "XMinioIAMPolicyInUse",
+            user_change::Kind::ChangeGroup(_) => "XMinioAdminGroupNotEmpty",
             user_change::Kind::AddAccessKey(_) => "XMinioIAMServiceAccountNotAllowed",
             _ => "XMinioInvalidIAMCredentials",
         };

@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //! - `endpoint`: the calls, and the action that each needs; `exchange`: their bodies and answers
-//! - `users`, `policies`, `access_keys`, `cluster`: carry them out
+//! - `users`, `groups`, `policies`, `access_keys`, `cluster`: carry them out
 //!
 //! # Invariants
 //! - A call needs a key that owns everything, or a user. Every policy that limits the sender has to allow it, too, except that a
@@ -14,6 +14,7 @@ mod access_keys;
 mod cluster;
 mod endpoint;
 mod exchange;
+mod groups;
 mod policies;
 mod users;
 
@@ -47,6 +48,10 @@ pub(crate) async fn carry_out(
         ListUsers => users::list(exchange).await,
         ShowUser => users::show(exchange).await,
         SwitchUser => users::switch(exchange).await,
+        ChangeMembers => groups::change_members(exchange, content).await,
+        ListGroups => groups::list(exchange).await,
+        ShowGroup => groups::show(exchange).await,
+        SwitchGroup => groups::switch(exchange).await,
         AddPolicy => policies::add(exchange, content).await,
         RemovePolicy => policies::remove(exchange).await,
         ListPolicies => policies::list(exchange).await,
@@ -88,6 +93,8 @@ async fn authorize<'a>(
     match Authorizer::of(gateway, call).map(|judge| judge.about_bucket(bucket)) {
         // The handler asks again, once it knows whose keys they are.
         Some(judge) if endpoint.is_about_access_keys() => judge.tolerate(action)?,
+        // The handler asks, once it knows whether members join or leave.
+        Some(judge) if endpoint == Endpoint::ChangeMembers && judge.allows(groups::REMOVE_ACTION) => {}
         Some(judge) => judge.require(action)?,
         None => {}
     }

@@ -1,16 +1,18 @@
 //! `mc admin policy`
 
+use std::collections::BTreeMap;
+
+use gossamer_client::users::Directory;
 use gossamer_proto::user::CANNED_POLICIES;
 use gossamer_proto::v1::user_change::Kind;
-use gossamer_proto::v1::{BindPolicies, NamedPolicy};
+use gossamer_proto::v1::{BindPolicies, NamedPolicy, UserGroup};
 use gossamer_s3_policy::user::find_document;
 use hyper::StatusCode;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::endpoint::no_groups;
 use super::exchange::{Answer, Exchange, Missing, invalid, plain, read_json};
-use super::users;
+use super::{groups, users};
 use crate::answer::ok;
 use crate::body::{Content, document};
 use crate::error::S3Error;
@@ -20,6 +22,29 @@ use crate::text::iso_time;
 pub(super) enum Binding {
     Attach,
     Detach,
+}
+
+/// What policies are attached to.
+#[derive(Clone, Copy)]
+enum Holder {
+    User,
+    Group,
+}
+
+impl Holder {
+    fn find_policies<'a>(self, directory: &'a Directory, id: &str) -> Result<&'a [String], S3Error> {
+        Ok(match self {
+            Holder::User => &users::find(directory, id)?.policies,
+            Holder::Group => &groups::find(directory, id)?.policies,
+        })
+    }
+
+    fn describe_change(self, bind: BindPolicies) -> Kind {
+        match self {
+            Holder::User => Kind::Bind(bind),
+            Holder::Group => Kind::BindGroup(bind),
+        }
+    }
 }
 
 #[derive(Deserialize)]
@@ -67,59 +92,81 @@ pub(super) async fn show(exchange: Exchange<'_>) -> Answer {
     }))
 }
 
-/// `mc admin policy set` of older clients, which replaces the policies of a user.
+/// `mc admin policy set` of older clients, which replaces the policies of a user or group.
 pub(super) async fn set(exchange: Exchange<'_>) -> Answer {
-    if exchange.call.query.get("isGroup") == Some("true") {
-        return Err(no_groups());
-    }
+    let holder =
+        if exchange.call.query.get("isGroup") == Some("true") { Holder::Group } else { Holder::User };
     let id = exchange.parameter("userOrGroup")?.to_owned();
-    users::find(&exchange.directory().await?, &id)?;
+    holder.find_policies(&exchange.directory().await?, &id)?;
     let attached = split_names(&exchange.parameters("policyName"));
     let bind = BindPolicies { id, attached, detached: Vec::new(), detaches_others: true };
-    exchange.change(Kind::Bind(bind), Missing::Policy).await.map(ok)
+    exchange.change(holder.describe_change(bind), Missing::Policy).await.map(ok)
 }
 
 pub(super) async fn bind(exchange: Exchange<'_>, binding: Binding, content: Content) -> Answer {
     let asked: Association = exchange.open(content).await?;
-    if !asked.group.is_empty() {
-        return Err(no_groups());
-    }
+    let (holder, id) = match (asked.user.is_empty(), asked.group.is_empty()) {
+        (false, true) => (Holder::User, asked.user),
+        (true, false) => (Holder::Group, asked.group),
+        _ => return Err(invalid("name either a user or a group")),
+    };
     let directory = exchange.directory().await?;
-    let user = users::find(&directory, &asked.user)?;
+    let present = holder.find_policies(&directory, &id)?;
     let mut names = split_names(&asked.policies);
-    names.retain(|name| user.policies.contains(name) == (binding == Binding::Detach));
+    names.retain(|name| present.contains(name) == (binding == Binding::Detach));
     if names.is_empty() {
         let why = "the policy change is already in effect";
         return Err(S3Error::new(StatusCode::BAD_REQUEST, "XMinioAdminPolicyChangeAlreadyApplied", why));
     }
-    let unchanged = BindPolicies { id: asked.user, ..BindPolicies::default() };
+    let unchanged = BindPolicies { id, ..BindPolicies::default() };
     let (field, bind) = match binding {
         Binding::Attach => ("policiesAttached", BindPolicies { attached: names.clone(), ..unchanged }),
         Binding::Detach => ("policiesDetached", BindPolicies { detached: names.clone(), ..unchanged }),
     };
-    exchange.change(Kind::Bind(bind), Missing::Policy).await?;
+    exchange.change(holder.describe_change(bind), Missing::Policy).await?;
     exchange
         .seal(json!({ field: names, "updatedAt": iso_time(exchange.gateway.world.clock.unix_ms()) }))
         .await
 }
 
-/// `mc admin policy entities`: the policies of the named users, and the users of the named policies. Without names, those of all policies.
+/// `mc admin policy entities`: the policies of the named users and groups, and the holders of the named policies. Without names, those of
+/// all policies.
 pub(super) async fn list_bindings(exchange: Exchange<'_>) -> Answer {
-    let (ids, names) = (exchange.parameters("user"), exchange.parameters("policy"));
-    let lists_all = ids.is_empty() && names.is_empty() && !exchange.call.query.has("group");
-    let users = exchange.directory().await?.users;
-    let named = users.iter().filter(|(id, user)| ids.contains(&id.as_str()) && !user.policies.is_empty());
-    let by_user: Vec<_> = named.map(|(id, user)| json!({ "user": id, "policies": user.policies })).collect();
-    let mut holders = std::collections::BTreeMap::<&str, Vec<&str>>::new();
-    for (id, user) in &users {
-        for name in user.policies.iter().filter(|name| lists_all || names.contains(&name.as_str())) {
-            holders.entry(name).or_default().push(id);
+    let ids = exchange.parameters("user");
+    let group_names = exchange.parameters("group");
+    let names = exchange.parameters("policy");
+    let lists_all = ids.is_empty() && names.is_empty() && group_names.is_empty();
+    let directory = exchange.directory().await?;
+    let describe_group = |group: &UserGroup| json!({ "group": group.name, "policies": group.policies });
+    let mut by_user = Vec::new();
+    for (id, user) in directory.users.iter().filter(|(id, _)| ids.contains(&id.as_str())) {
+        let joined = groups::list_of(&directory, id).filter(|group| !group.policies.is_empty());
+        let joined: Vec<Value> = joined.map(describe_group).collect();
+        if !user.policies.is_empty() || !joined.is_empty() {
+            by_user.push(json!({ "user": id, "policies": user.policies, "memberOfMappings": joined }));
         }
     }
-    let by_policy: Vec<_> =
-        holders.iter().map(|(name, ids)| json!({ "policy": name, "users": ids })).collect();
+    let named = directory.groups.iter().filter(|group| group_names.contains(&group.name.as_str()));
+    let by_group: Vec<Value> = named.filter(|group| !group.policies.is_empty()).map(describe_group).collect();
+    let is_wanted = |name: &&String| lists_all || names.contains(&name.as_str());
+    let mut holders = BTreeMap::<&str, (Vec<&str>, Vec<&str>)>::new();
+    for (id, user) in &directory.users {
+        user.policies.iter().filter(is_wanted).for_each(|name| holders.entry(name).or_default().0.push(id));
+    }
+    for group in &directory.groups {
+        group
+            .policies
+            .iter()
+            .filter(is_wanted)
+            .for_each(|name| holders.entry(name).or_default().1.push(&group.name));
+    }
+    let by_policy: Vec<Value> = holders
+        .iter()
+        .map(|(name, (ids, groups))| json!({ "policy": name, "users": ids, "groups": groups }))
+        .collect();
     let now = iso_time(exchange.gateway.world.clock.unix_ms());
-    exchange.seal(json!({ "timestamp": now, "userMappings": by_user, "policyMappings": by_policy })).await
+    let all = json!({ "timestamp": now, "userMappings": by_user, "groupMappings": by_group, "policyMappings": by_policy });
+    exchange.seal(all).await
 }
 
 fn find(stored: &[NamedPolicy], name: &str) -> Result<Value, S3Error> {

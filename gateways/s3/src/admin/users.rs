@@ -7,6 +7,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::exchange::{Answer, Exchange, Missing, invalid, plain};
+use super::groups;
 use crate::answer::ok;
 use crate::body::Content;
 use crate::error::S3Error;
@@ -46,13 +47,16 @@ pub(super) async fn switch(exchange: Exchange<'_>) -> Answer {
 }
 
 pub(super) async fn list(exchange: Exchange<'_>) -> Answer {
-    let users = exchange.directory().await?.users;
-    exchange.seal(Value::Object(users.iter().map(|(id, user)| (id.clone(), describe(user))).collect())).await
+    let directory = exchange.directory().await?;
+    let users =
+        directory.users.iter().map(|(id, user)| (id.clone(), describe(&directory, id, user))).collect();
+    exchange.seal(Value::Object(users)).await
 }
 
 pub(super) async fn show(exchange: Exchange<'_>) -> Answer {
     let id = exchange.parameter("accessKey")?;
-    Ok(plain(&describe(find(&exchange.directory().await?, id)?)))
+    let directory = exchange.directory().await?;
+    Ok(plain(&describe(&directory, id, find(&directory, id)?)))
 }
 
 pub(super) fn find<'a>(directory: &'a Directory, id: &str) -> Result<&'a S3User, S3Error> {
@@ -78,6 +82,16 @@ pub(super) fn read_disabled(status: &str) -> Result<bool, S3Error> {
     }
 }
 
-fn describe(user: &S3User) -> Value {
-    json!({ "policyName": user.policies.join(","), "status": if user.is_disabled { "disabled" } else { "enabled" } })
+pub(super) fn describe_status(is_disabled: bool) -> &'static str {
+    if is_disabled { "disabled" } else { "enabled" }
+}
+
+fn describe(directory: &Directory, id: &str, user: &S3User) -> Value {
+    let mut described =
+        json!({ "policyName": user.policies.join(","), "status": describe_status(user.is_disabled) });
+    let joined: Vec<&str> = groups::list_of(directory, id).map(|group| group.name.as_str()).collect();
+    if !joined.is_empty() {
+        described["memberOf"] = joined.into();
+    }
+    described
 }

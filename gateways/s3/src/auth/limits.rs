@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use gossamer_client::users::Credential;
 use gossamer_proto::level;
-use gossamer_s3_policy::user::{UserPolicy, find_document};
+use gossamer_s3_policy::user::{Attached, UserPolicy};
 use gossamer_s3_policy::{AccessRequest, Decision, Rules, decide};
 
 /// Sets of policies, each of which has to allow a request. An ordinary key has none.
@@ -22,12 +22,12 @@ impl Limits {
     pub(super) fn of(id: &str, credential: &Credential) -> Limits {
         let access_key = credential.access_key.as_ref();
         let user = access_key.map_or(id, |key| &key.parent).to_owned();
-        let read = |name: &String| {
-            // A missing document is read as one that denies everything.
-            let document = find_document(&credential.policies, name).unwrap_or_default();
-            UserPolicy::read_stored(name, &document, &user, credential.level)
-        };
-        let sets = credential.user.iter().map(|it| it.policies.iter().map(read).collect()).collect();
+        let attached = credential.user.iter().map(|user| Attached {
+            user,
+            groups: &credential.groups,
+            stored: &credential.policies,
+        });
+        let sets = attached.map(|attached| attached.read(&user, credential.level).into()).collect();
         Limits { sets, user, level: credential.level }.narrowed(access_key.map_or("", |key| &key.policy))
     }
 

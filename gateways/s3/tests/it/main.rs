@@ -17,5 +17,6 @@ mod quotas;
 mod rights;
 mod signatures;
 mod uploads;
+mod user_groups;
 mod users;
 mod versions;

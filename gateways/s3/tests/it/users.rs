@@ -12,7 +12,7 @@ use crate::policies::{batch, expect};
 use crate::program::{Answer, Program, Request, encode, secret, sha256};
 
 /// `line` has the method, and what follows the beginning of the API's paths.
-fn administer(by: Program, line: &str) -> Request {
+pub(crate) fn administer(by: Program, line: &str) -> Request {
     by.ask(&line.replacen(' ', " /minio/admin/v3/", 1))
 }
 
@@ -22,7 +22,7 @@ fn send_sealed(by: Program, line: &str, body: &Value) -> Request {
 }
 
 /// Each statement is an effect, actions and resources, with blanks between them and commas within.
-fn write_policy(statements: &[&str]) -> Value {
+pub(crate) fn write_policy(statements: &[&str]) -> Value {
     let write = |line: &&str| {
         let [effect, actions, resources] = line.split(' ').collect::<Vec<_>>()[..] else { panic!("{line}") };
         let resources: Vec<_> = resources.split(',').map(|it| format!("arn:aws:s3:::{it}")).collect();
@@ -31,7 +31,7 @@ fn write_policy(statements: &[&str]) -> Value {
     json!({ "Version": "2012-10-17", "Statement": statements.iter().map(write).collect::<Vec<_>>() })
 }
 
-async fn add_user(by: Program, id: &'static str) -> Program {
+pub(crate) async fn add_user(by: Program, id: &'static str) -> Program {
     let body = json!({ "secretKey": secret(id), "status": "enabled" });
     send_sealed(by, &format!("PUT add-user?accessKey={id}"), &body).gets(200).await;
     Program { id: Some(id), ..by }
@@ -43,7 +43,7 @@ async fn set_policies(by: Program, user: Program, names: &str) {
 }
 
 /// Makes this the only policy of a user.
-async fn give(by: Program, user: Program, policy: &Value) {
+pub(crate) async fn give(by: Program, user: Program, policy: &Value) {
     let name = user.id.unwrap();
     administer(by, &format!("PUT add-canned-policy?name={name}")).body(&policy.to_string()).gets(200).await;
     set_policies(by, user, name).await;

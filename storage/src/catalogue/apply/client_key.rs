@@ -243,6 +243,7 @@ pub(super) fn remove(draft: &mut Draft<'_>, number: u64) -> Result<(), BackendEr
     draft.remove(client_key::logins_key(number))?;
     draft.remove(link_use::key(number))?;
     draft.access().clients.remove(number);
+    user::leave_groups(draft, &key.record.id)?;
     user::remove_access_keys(draft, &key.record.id)
 }
 

@@ -12,6 +12,7 @@ use super::{CommandContext, client_key};
 use crate::catalogue::applied::Applied;
 use crate::catalogue::client_keys::ClientKey;
 use crate::catalogue::rows::user as rows;
+use crate::catalogue::user_groups::UserGroups;
 use crate::catalogue::users::{Effect, Users};
 use crate::kv::backend::BackendError;
 
@@ -49,6 +50,11 @@ pub(super) fn apply(
             draft.access().clients.user_rows.access_keys.insert(key.id.clone(), Arc::new(key));
         }
         Effect::RemoveAccessKey(id) => remove_access_key(draft, &id)?,
+        Effect::PutGroup(group) => store_group(draft, group)?,
+        Effect::RemoveGroup(name) => {
+            draft.remove(rows::group_key(&name))?;
+            draft.access().clients.user_rows.groups.remove(&name);
+        }
     }
     Ok(Applied::Configured)
 }
@@ -58,6 +64,22 @@ pub(super) fn remove_access_keys(draft: &mut Draft<'_>, parent: &str) -> Result<
     let all = draft.access().clients.user_rows.access_keys.values();
     let own: Vec<String> = all.filter(|key| key.parent == parent).map(|key| key.id.clone()).collect();
     own.iter().try_for_each(|id| remove_access_key(draft, id))
+}
+
+/// Takes a user that ends out of its groups, so that a later one with this id is in none.
+pub(super) fn leave_groups(draft: &mut Draft<'_>, id: &String) -> Result<(), BackendError> {
+    let joined: Vec<v1::UserGroup> = UserGroups(&draft.access().clients).list_of(id).cloned().collect();
+    for mut group in joined {
+        group.members.retain(|member| member != id);
+        store_group(draft, group)?;
+    }
+    Ok(())
+}
+
+fn store_group(draft: &mut Draft<'_>, group: v1::UserGroup) -> Result<(), BackendError> {
+    draft.set(rows::group_key(&group.name), group.encode_to_vec().into())?;
+    draft.access().clients.user_rows.groups.insert(group.name.clone(), Arc::new(group));
+    Ok(())
 }
 
 fn remove_access_key(draft: &mut Draft<'_>, id: &str) -> Result<(), BackendError> {

@@ -6,7 +6,7 @@
 //!   `i` [`authorities`]; for history, `w` and `e` [`old`], `n` and `z` [`noncurrent`], `b` [`bucket`], `x` [`snapshot`], `d` [`timeline`],
 //!   `y` [`burst`]; `q` [`backups`]; `ga` [`alerts`].
 //!   Kinds with two letters: `gm`, `gl` and `gt` [`mount`], `gs` [`shared`], `gx` [`schedule`], `gf` and `gb` [`folder`],
-//!   `gv` [`folder_move`], `gi` and `gn` [`hard_link`], `gu` [`link_use`], `gq` and `gc` [`quota`], `gp` and `gk` [`user`],
+//!   `gv` [`folder_move`], `gi` and `gn` [`hard_link`], `gu` [`link_use`], `gq` and `gc` [`quota`], `gp`, `gk` and `gg` [`user`],
 //!   `ap` [`placement`], `tf` [`far`].
 //! - Upper-case kinds are local to the node, and part of neither digest nor snapshot. `A` [`state`]; all others belong to the chunk index.
 
