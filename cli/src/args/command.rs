@@ -1,4 +1,4 @@
-//! The commands, and the help of each. Those that need Linux are in `server_command`.
+//! The commands, and the help of each. Those about people are in `people_command`, and those that need Linux in `server_command`.
 
 use std::path::PathBuf;
 
@@ -6,7 +6,8 @@ use clap::Subcommand;
 use clap_complete::Shell;
 
 use super::history::{History, Past};
-use super::people::{Access, AdminAction, Connect, GroupAction, Invite, SessionAction};
+use super::people::Connect;
+use super::people_command::PeopleCommand;
 use super::quota::QuotaAction;
 use super::{
     Bench, Chat, Config, Cp, Discover, Du, Find, Get, Hook, Key, Link, Ls, Mirror, Mv, Nodes, Ping, Pub, Put,
@@ -283,28 +284,8 @@ pub(crate) enum Command {
         Uploads new files to the bucket `bench`, and deletes them afterwards. 1 MB is 1,000,000 bytes."
     )]
     Bench(Bench),
-    /// Show who can read, write or delete files, and why
-    #[command(after_help = "Examples:\n  gossamer access tax/2026/\n  gossamer access --key anna\n\n\
-        Each row is one way in, with the command that ends it. This requires the token or --own for PATH. Everybody can ask \
-        about their own key.")]
-    Access(Access),
-    /// Give the same rights to several people
-    #[command(
-        subcommand,
-        disable_help_subcommand = true,
-        after_help = "Examples:\n  gossamer group add family anna ben\n  gossamer key grant @family --read photos/\n  \
-        gossamer group leave family ben\n\n\
-        The rights of a group add to those of its members. Changes require the token, or a key that owns everything."
-    )]
-    Group(GroupAction),
-    /// Let people manage the cluster without its token
-    #[command(
-        subcommand,
-        disable_help_subcommand = true,
-        after_help = "Examples:\n  gossamer admin add anna\n  gossamer admin rm anna\n\n\
-        An administrator owns all files, manages people, and changes settings and alerts. Adding and removing one requires the token."
-    )]
-    Admin(AdminAction),
+    #[command(flatten)]
+    OfPeople(PeopleCommand),
     /// Manage the keys and rights of people and programs
     #[command(
         disable_help_subcommand = true,
@@ -336,20 +317,6 @@ pub(crate) enum Command {
         bucket restic/.\nFor smb, generates a person's password for the cluster's shares. For webdav, generates a password \
         for one device.")]
     Connect(Connect),
-    /// Create an invitation link with which a person sets a password
-    #[command(after_help = "Examples:\n  gossamer invite anna --read photos/ --write photos/\n  \
-        gossamer invite ben --group staff --home\n  \
-        gossamer invite anna --reset       (she has forgotten her password)\n\n\
-        The link works once, within 7 days, in a browser or with `gossamer login`. This command requires the token, or a key that \
-        owns everything.")]
-    Invite(Invite),
-    /// Show who is signed in, and sign devices out
-    #[command(
-        subcommand,
-        disable_help_subcommand = true,
-        after_help = "Examples:\n  gossamer session ls\n  gossamer session end anna"
-    )]
-    Session(SessionAction),
     /// List the active mounts and their locks
     #[command(
         after_help = "Examples:\n  gossamer mounts\n  gossamer mounts --end 5f3a9c0e12b4d678\n\nRead-only mounts are not listed."

@@ -27,6 +27,7 @@ mod mqtt;
 mod overview;
 mod pair;
 mod people;
+mod people_command;
 mod quota;
 mod rate;
 mod schedule;
@@ -66,6 +67,7 @@ pub(crate) use history::{
 pub(crate) use link::{Link, LinkAction};
 pub(crate) use pair::Pair;
 pub(crate) use people::{Access, AdminAction, Connect, Connected, GroupAction, Invite, SessionAction};
+pub(crate) use people_command::PeopleCommand;
 pub(crate) use quota::{QuotaAction, QuotaLimit};
 pub(crate) use snapshot_schedule::{ScheduleAction, ScheduleOptions};
 pub(crate) use subscriptions::{Hook, HookAction, Mirror, MirrorAction};

@@ -1,6 +1,6 @@
 //! What to tell the user when a signal interrupts a command.
 
-use crate::args::{Command, History};
+use crate::args::{Command, History, PeopleCommand};
 
 pub(super) const PARTLY_DONE: &str =
     "interrupted; what was in progress may still finish; run the same command again for the rest";
@@ -34,8 +34,12 @@ pub(super) fn message(command: &Command) -> &'static str {
         Command::Recover(_) => "interrupted; the cluster may still be recovered, see `gossamer status`",
         Command::Config(_) => "interrupted; the setting may still be changed, see `gossamer config`",
         Command::Key(_) => "interrupted; the key may still be changed, see `gossamer key ls`",
-        Command::Group(_) => "interrupted; the group may still be changed, see `gossamer group ls`",
-        Command::Admin(_) => "interrupted; the person may still be changed, see `gossamer admin ls`",
+        Command::OfPeople(PeopleCommand::Group(_)) => {
+            "interrupted; the group may still be changed, see `gossamer group ls`"
+        }
+        Command::OfPeople(PeopleCommand::Admin(_)) => {
+            "interrupted; the person may still be changed, see `gossamer admin ls`"
+        }
         Command::Alert(_) => "interrupted; alerts may still be changed, see `gossamer alert ls`",
         Command::Hook(_) => "interrupted; the hook may still be changed, see `gossamer hook ls`",
         Command::Mirror(_) => "interrupted; the mirror may still be changed, see `gossamer mirror ls`",

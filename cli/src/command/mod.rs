@@ -123,7 +123,7 @@ use gossamer_proto::name::{self, NameError};
 use gossamer_proto::trace;
 use gossamer_world::World;
 
-use crate::args::{Arguments, Command, Common};
+use crate::args::{Arguments, Command, Common, PeopleCommand};
 use crate::failure::{FAILED, Failure, INTERRUPTED, REFUSED, TERMINATED, USAGE};
 use crate::show::progress::WaitReporter;
 use crate::{show, whereabouts};
@@ -162,6 +162,16 @@ pub(crate) async fn run(arguments: Arguments) -> Result<(), Failure> {
         }),
     };
     Box::pin(epilogue.run(ended)).await
+}
+
+async fn run_for_people(common: &Common, command: PeopleCommand) -> Result<(), Failure> {
+    match command {
+        PeopleCommand::Access(asked) => Box::pin(access::run(common, asked)).await,
+        PeopleCommand::Admin(action) => Box::pin(admin::run(common, action)).await,
+        PeopleCommand::Group(action) => Box::pin(group::run(common, action)).await,
+        PeopleCommand::Invite(invite) => Box::pin(invite::run(common, invite)).await,
+        PeopleCommand::Session(action) => session::run(common, action).await,
+    }
 }
 
 async fn run_client(mut common: Common, mut command: Command) -> Result<(), Failure> {
@@ -205,15 +215,11 @@ async fn run_client(mut common: Common, mut command: Command) -> Result<(), Fail
         Command::Bench(bench) => bench::run(common, bench).await,
         Command::Verify(args) if args.drop_lost => drop_lost::run(common, &args).await,
         Command::Verify(_) => verify::run(common).await,
-        Command::Access(asked) => Box::pin(access::run(common, asked)).await,
-        Command::Admin(action) => Box::pin(admin::run(common, action)).await,
-        Command::Group(action) => Box::pin(group::run(common, action)).await,
+        Command::OfPeople(command) => Box::pin(run_for_people(common, command)).await,
         Command::Key(key) => key::run(common, key.action).await,
         Command::Login { credential } => Box::pin(login::login(common, credential)).await,
         Command::Logout => login::logout(common).await,
         Command::Connect(connect) => Box::pin(connect::run(common, connect)).await,
-        Command::Invite(invite) => Box::pin(invite::run(common, invite)).await,
-        Command::Session(action) => session::run(common, action).await,
         Command::Mounts { end } => Box::pin(mounts::run(common, end)).await,
         Command::Audit { public } => {
             audit::run(common, if public { audit::Part::Public } else { audit::Part::All }).await
