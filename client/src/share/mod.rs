@@ -20,7 +20,7 @@ use crate::{AskError, Client, Kind};
 /// The shares of a cluster, and where they are.
 #[derive(Clone, Debug, Default)]
 pub struct ClusterShares {
-    /// Those in which the key may read something.
+    /// Those that the key may open.
     pub shares: Shares,
     /// Where clients connect, the best place first. Empty if the cluster has no address, and no machine serves the shares.
     pub hosts: Vec<String>,
@@ -58,7 +58,7 @@ impl SharesError {
 }
 
 impl Client {
-    /// Lists the shares in which this key may read something.
+    /// Lists the shares in which this key may read something, or write a folder.
     pub async fn shares(&self) -> Result<ClusterShares, SharesError> {
         let list: Box<v1::ShareList> =
             self.query("list the shares", task::Kind::ReadShares(v1::ReadShares {})).await?;

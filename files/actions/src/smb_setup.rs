@@ -78,8 +78,7 @@ fn list_addresses(person: &str, shares: Result<ClusterShares, SharesError>) -> R
         shares.map_err(|error| format!("The shares could not be listed: {error}"))?;
     if shares.is_empty() {
         return Err(format!(
-            "There is no share yet in which {person} may read anything. With the right to write alone, a share opens as a drop \
-             folder, but is not listed here. `gossamer key grant {person} --read FOLDER/` grants reading, and \
+            "There is no share yet that {person} may open. `gossamer key grant {person} --read FOLDER/` grants reading, and \
              `gossamer share FOLDER/ --all-machines` adds a share."
         ));
     }

@@ -323,7 +323,7 @@ fn shares_do_not_hide_each_other() {
     let told = follow(&mut lab, |lab| smb(lab).machines[0].incidents.push(incident("ben")));
     assert_eq!(told, [&["ben could not connect to the shares on node 1 (pc1)"], NOTHING]);
 
-    let cause = ClosedShareCause::NoReader.into();
+    let cause = ClosedShareCause::NoAccess.into();
     smb(&mut lab).closed.push(ClosedShare { cause, name: "docs".to_owned() });
     let told = follow(&mut lab, |lab| smb(lab).closed[0].cause = ClosedShareCause::NoFolder.into());
     assert_eq!(told, [&["the folder of the share docs is gone"], NOTHING]);

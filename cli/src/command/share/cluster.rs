@@ -137,7 +137,7 @@ async fn tell_missing_steps(client: &Client, mut description: Option<Description
     }
 }
 
-/// Prints the shares in which this key may read something.
+/// Prints the shares that this key may open.
 pub(super) async fn list(common: &Common) -> Result<(), Failure> {
     let ClusterShares { shares, hosts, .. } = own_client(common).await?.shares().await?;
     let rows: Vec<Row> = shares.iter().map(|share| Row::of(share, &hosts)).collect();

@@ -83,7 +83,7 @@ pub(super) async fn refuse_session(lead: &Lead, begun: &v1::MountSession, term: 
     (!is_allowed).then(|| definite(Code::Refused, "this machine is not the one that serves the shares"))
 }
 
-/// Lists the shares in which the requester may read something. The right to write alone opens none.
+/// Lists the shares that the requester may open.
 pub(super) async fn list(lead: &Lead, by: u64, term: u64) -> Answer {
     if let Err(answer) = pass_barrier(lead, term).await {
         return *answer;
@@ -99,9 +99,7 @@ pub(super) async fn list(lead: &Lead, by: u64, term: u64) -> Answer {
     } else {
         let mut shares: Shares = text.parse().unwrap_or_default();
         let clients = &access.clients;
-        shares.retain(|share| {
-            clients.sees_history(by) && clients.check_prefix(by, share.folder.as_str()).is_ok()
-        });
+        shares.retain(|share| clients.sees_history(by) && closed::may_open(clients, by, share));
         v1::ShareList { shares: shares.to_string(), state: state.map(v1::SmbState::without_persons) }
     };
     Answer::Done(outcome::Kind::Shares(Box::new(list)))

@@ -120,7 +120,9 @@ async fn ended_sessions() {
 async fn smb_password() {
     let cluster = Cluster::start().await;
     let (anna, _) = accept(&cluster, 0, &invite(&cluster).await).await;
-    for share in ["photos", "tax"] {
+    let writable = ["inbox/", "scans/anna/", "tax/form"].map(|scope| (scope.to_owned(), Rights::WRITE));
+    cluster.client.grant_key("anna", &writable, &[]).await.unwrap();
+    for share in ["inbox", "photos", "scans", "tax"] {
         let (name, folder) = (share.parse().unwrap(), format!("{share}/").parse().unwrap());
         let share = Share { name, folder, is_read_only: false, is_time_machine: false };
         cluster.client.add_share(share).await.unwrap();
@@ -136,6 +138,9 @@ async fn smb_password() {
     let trust = Trust::Cluster(stored.key.clone().into());
     let mount = Client::new(Config { trust, ..Config::new(World::real(), cluster.queues.clone()) }).unwrap();
     mount.put_bytes("photos/a", "x".into(), PutOptions::default()).await.unwrap();
+    // A folder that she may only write opens a share, and a single file does not.
+    let open = mount.shares().await.unwrap().shares;
+    assert_eq!(Vec::from_iter(open.iter().map(|share| share.name.as_str())), ["inbox", "photos", "scans"]);
     let refused = mount.program_passwords(&cluster.token, Protocol::Smb, "").await.unwrap_err();
     assert!(refused.to_string().contains("may only read and write files"), "{refused}");
 

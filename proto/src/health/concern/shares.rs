@@ -48,10 +48,10 @@ fn closed(share: &ClosedShare) -> Concern {
             "nobody can open it; `gossamer share --list` shows the folder: restore it, or remove the share",
         )
         .at_stage(subject, 1),
-        ClosedShareCause::NoReader => Concern::warning(
+        ClosedShareCause::NoAccess => Concern::warning(
             About::Smb,
             format!("nobody can open {which}"),
-            "users need read access to the folder, and a password from `gossamer connect smb` or the web UI",
+            "users need read or write access to the folder, and a password from `gossamer connect smb` or the web UI",
         )
         .at_stage(subject, 0),
     }

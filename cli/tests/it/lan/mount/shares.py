@@ -45,8 +45,12 @@ def find_processes(word: str) -> list[int]:
     return found
 
 
+def read_status() -> str:
+    return subprocess.run(["gossamer", "status"], capture_output=True, text=True, timeout=60, check=False).stdout
+
+
 def await_status(text: str) -> None:
-    wait(lambda: text in subprocess.run(["gossamer", "status"], capture_output=True, text=True, timeout=60, check=False).stdout)
+    wait(lambda: text in read_status())
 
 
 def start() -> subprocess.Popen[bytes]:
@@ -166,6 +170,9 @@ def unchanged_password() -> None:
 def closed_shares() -> None:
     gossamer("share", "attic/boxes/", "--all-machines")
     await_status("nobody can open the share boxes")
+    gossamer("key", "grant", "scanner", "--write", "attic/boxes/")
+    wait(lambda: "nobody can open" not in read_status())
+    wait(lambda: succeeds("scanner", "pwd", "boxes"))
     gossamer("rm", "-r", "attic/boxes/")
     await_status("the folder of the share boxes is gone")
     gossamer("share", "attic/boxes/", "--all-machines", "--remove")
