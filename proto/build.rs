@@ -7,6 +7,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         "task.proto",
         "past.proto",
         "roads.proto",
+        "sign_in.proto",
         "mounts.proto",
         "shares.proto",
         "alerting.proto",
@@ -29,11 +30,20 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     builder = builder.boxed(".gossamer.v1.NodeReport.smb").boxed(".gossamer.v1.Outcome.kind.shares");
     builder = builder.boxed(".gossamer.v1.NodeReport.confidential").boxed(".gossamer.v1.NodeReport.partner");
     builder = builder.boxed(".gossamer.v1.NodeReport.far").boxed(".gossamer.v1.Failure.part");
-    builder = builder.boxed(".gossamer.v1.ChangeKey.change.users");
+    builder =
+        builder.boxed(".gossamer.v1.ChangeKey.change.users").boxed(".gossamer.v1.Outcome.kind.provider");
     // The messages of the crate `records` are used, not generated again.
     for file in descriptors.file.iter().filter(|file| {
-        ["records.proto", "history.proto", "disks.proto", "mount.proto", "alerts.proto", "users.proto"]
-            .contains(&file.name())
+        [
+            "records.proto",
+            "history.proto",
+            "disks.proto",
+            "mount.proto",
+            "alerts.proto",
+            "users.proto",
+            "provider.proto",
+        ]
+        .contains(&file.name())
     }) {
         let messages = file.message_type.iter().map(|message| message.name());
         for name in messages.chain(file.enum_type.iter().map(|kind| kind.name())) {

@@ -35,7 +35,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     // Most commands have no revision, and should not take its memory.
     config.boxed(".gossamer.v1.PutSmall.revision").boxed(".gossamer.v1.Commit.revision");
     config.boxed(".gossamer.v1.AddKey.link").boxed(".gossamer.v1.AddKey.user");
-    config.boxed(".gossamer.v1.AddKey.memberships");
+    config.boxed(".gossamer.v1.AddKey.memberships").boxed(".gossamer.v1.AddKey.binding");
     config.boxed(".gossamer.v1.Command.kind.users");
     config.boxed(".gossamer.v1.AlertChange.kind.add");
     // Every bytes field becomes `Bytes`, so that decoding shares the receive buffer and copies nothing.

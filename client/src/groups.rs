@@ -13,8 +13,25 @@ pub struct Groups<'a>(pub &'a Client);
 impl Groups<'_> {
     /// Adds a group with these members, or lets them join or leave it. Nothing changes unless all of them can.
     pub async fn change(self, step: GroupStep, name: &str, members: &[String]) -> Result<(), AskError> {
+        self.change_with_claim(step, name, members, "").await
+    }
+
+    /// The same, for the steps that add or map a group. The provider then decides which of the people who sign in there are members, by
+    /// this value of its claim. An empty one ends that.
+    pub async fn change_with_claim(
+        self,
+        step: GroupStep,
+        name: &str,
+        members: &[String],
+        claim: &str,
+    ) -> Result<(), AskError> {
         let doing = format!("change the group {name}");
-        let change = ChangeGroup { name: name.to_owned(), step: step.into(), members: members.to_vec() };
+        let change = ChangeGroup {
+            name: name.to_owned(),
+            step: step.into(),
+            members: members.to_vec(),
+            claim: claim.to_owned(),
+        };
         match self.0.change_key(doing, Change::Group(change)).await {
             // An older leader does not understand it.
             Err(AskError::Failure { doing, failure })

@@ -7,8 +7,8 @@ use gossamer_proto::level;
 use gossamer_proto::login::DAY_MS;
 use gossamer_proto::rights::Rights;
 use gossamer_proto::v1::{
-    AddKey, AdoptKey, ChangeKey, Code, EndKey, Failure, Grant, GrantKey, GrantState, KeyChanged, Keys,
-    NoteUse, NotedChange, Notes, ReadKeys, ReadNotes, change_key::Change, task,
+    AddKey, AdoptKey, Binding, ChangeKey, Code, EndKey, Failure, Grant, GrantKey, GrantState, KeyChanged,
+    Keys, NoteUse, NotedChange, Notes, ReadKeys, ReadNotes, change_key::Change, task,
 };
 
 use crate::link::LinkInfo;
@@ -46,6 +46,10 @@ pub struct KeyInfo {
     pub is_administrator: bool,
     /// The day on which it or one of its child keys was last used, in UTC, such as `2027-03-31`. `None` if no use is known.
     pub last_used: Option<String>,
+    /// The account at the provider, if it is a person who signs in there.
+    pub binding: Option<Binding>,
+    /// If it is a group, the value of the provider's claim that makes a bound person a member.
+    pub claim: Option<String>,
 }
 
 impl KeyInfo {
@@ -72,6 +76,8 @@ impl KeyInfo {
             withheld,
             groups,
             is_administrator: key.is_administrator,
+            binding: key.binding.map(|binding| *binding),
+            claim: Some(key.claim).filter(|claim| !claim.is_empty()),
             last_used: (key.used_day > 0)
                 .then(|| date::of_ms(u64::from(key.used_day) * DAY_MS).strftime("%F").to_string()),
             link: link.as_deref().map(LinkInfo::of_wire),

@@ -26,6 +26,7 @@
 //! - [`connect`]: finds the cluster, and follows it when machines die
 //! - [`logins`]: invitations, passwords and login sessions; [`programs`]: keys and settings for `aws`, rclone and others
 //! - [`groups`]: rights that several keys share; [`administrators`]; [`roads`]: who has access to a place, and why
+//! - [`provider`]: signing in with OpenID Connect
 //! - [`Listing`]: lists all names, page by page; [`folders`]: the folders that names form, and their sizes
 //! - [`history`]: undo, snapshots, and files as they were; `quota`: what buckets hold, and may hold
 //! - [`mount`]: what a file system needs: partial writes, POSIX metadata, sessions and leases
@@ -94,6 +95,7 @@ pub mod parts;
 mod ping;
 pub mod programs;
 pub mod progress;
+pub mod provider;
 mod published;
 pub mod put;
 mod queue_servers;

@@ -23,6 +23,7 @@ use crate::agreement::others::Others;
 use crate::raft;
 use crate::storage::catalogue::Catalogue;
 use crate::storage::catalogue::access::Access;
+use crate::storage::catalogue::provider::BoundPeople;
 
 /// Pause between two attempts to catch up with a leader.
 const BARRIER_RETRY_PAUSE: Duration = Duration::from_millis(250);
@@ -184,9 +185,12 @@ fn to_wire(access: &Access, cluster: &[u8]) -> v1::Access {
     // The records of guests and groups have no key.
     let clients = access.clients.keys.iter().filter(|(number, key)| **number != GUESTS && !key.is_group());
     let clients = clients.flat_map(|(number, key)| {
-        let children = key.logins.children.iter();
+        let people = BoundPeople(&access.clients);
+        let children = key.logins.children.iter().filter(move |child| people.admit(key, child));
         let children = children.map(|child| (child.requester(*number), &child.public_key, &child.greeting));
-        children.chain([(*number, &key.record.public_key, &key.record.greeting)])
+        let has_own = !key.record.public_key.is_empty() && !people.hold_back(key);
+        let own = has_own.then_some((*number, &key.record.public_key, &key.record.greeting));
+        children.chain(own)
     });
     let clients = clients.map(|(number, public_key, greeting)| v1::ClientKey {
         number,

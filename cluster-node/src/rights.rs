@@ -5,7 +5,7 @@
 
 use gossamer_proto::input::typed::for_shell;
 use gossamer_proto::login::is_invited;
-use gossamer_proto::password::Protocol;
+use gossamer_proto::password::{Protocol, key_of};
 use gossamer_proto::rights::{EVERYTHING, GUESTS, GUESTS_NAME, MEMBER, Rights, topics_of};
 use gossamer_proto::task::Need;
 use gossamer_proto::v1::{self, Code, change_key, change_subscription, command, task::Kind};
@@ -79,6 +79,7 @@ pub(crate) fn command(task: &v1::ChangeKey) -> Option<command::Kind> {
         change_key::Change::Group(change) => command::Kind::ChangeGroup(change),
         change_key::Change::Administrator(set) => command::Kind::SetAdministrator(set),
         change_key::Change::Used(used) => command::Kind::NoteUse(used),
+        change_key::Change::Provider(change) => command::Kind::Provider(change),
         change_key::Change::End(end) => command::Kind::EndKey(end),
         change_key::Change::Login(change) | change_key::Change::CheckLogin(change) => {
             command::Kind::ChangeLogin(change)
@@ -139,6 +140,10 @@ pub(crate) fn text(clients: &ClientKeys, by: u64, missing: &Missing) -> String {
         GUESTS_NAME => "guests".to_owned(),
         key => format!("the key {key}"),
     };
+    let binding = clients.keys.get(&key_of(by)).and_then(|key| key.record.binding.as_deref());
+    if let Some(why) = binding.and_then(v1::Binding::explain_suspension) {
+        return format!("{name} is suspended ({why}): sign in to the web UI, and open Account");
+    }
     let (rights, scope) = match missing {
         Missing::Rights(rights, scope) => (*rights, scope),
         Missing::Administrator => {

@@ -31,6 +31,7 @@ use crate::context::NodeContext;
 use crate::net::peers::Lane;
 use crate::rights;
 use crate::storage::catalogue::client_keys::{ClientKey, ClientKeys};
+use crate::storage::catalogue::provider::BoundPeople;
 
 /// Maximum number of store clients that are cached: one for each key that stores files, and one for this machine. Each has connections of
 /// its own.
@@ -189,7 +190,9 @@ impl Cluster for Topics {
             return self.open();
         }
         let access = self.node.catalogue.last_known_access()?;
-        access.clients.keys.contains_key(&by).then(|| access.clients.list_rights(by).into_iter().collect())
+        let is_admitted =
+            access.clients.keys.get(&by).is_some_and(|key| !BoundPeople(&access.clients).hold_back(key));
+        is_admitted.then(|| access.clients.list_rights(by).into_iter().collect())
     }
 
     fn relay_key(&self, by: u64) -> Option<RelayKey> {

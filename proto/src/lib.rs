@@ -31,7 +31,7 @@ pub mod transport;
 
 pub use gossamer_records::{
     alert, chunk_list, group, hard_link, hash, hex, history, level, limits, link, login, mount, name, object,
-    partner, password, patch, placement, quota, reservation, rights, save, setting, share, size,
+    partner, password, patch, placement, provider, quota, reservation, rights, save, setting, share, size,
     subscription, transaction, unhex, user,
 };
 pub use transport::proof::Protocol;

@@ -15,7 +15,7 @@
 //! - [`placement`]: which nodes store the content of large files
 //! - [`quota`]: what counts in a bucket, and how much it may hold; [`reservation`]: the room that mounts reserve
 //! - [`rights`]: what a key may do with which files; [`login`]: its login sessions, invitation and S3 keys; [`password`]: those for programs
-//! - [`group`]: rights that several keys share
+//! - [`group`]: rights that several keys share; [`provider`]: people who sign in with OpenID Connect
 //! - [`link`]: links with a password, for uploads, and of people; [`user`]: keys for S3 alone, which policies limit
 //! - [`subscription`]: hooks and mirrors, to which changes of files are passed on
 //! - [`level`]: what nodes of different releases may store in one cluster, and how they apply it
@@ -44,6 +44,7 @@ pub mod partner;
 pub mod password;
 pub mod patch;
 pub mod placement;
+pub mod provider;
 pub mod quota;
 pub mod reservation;
 pub mod rights;

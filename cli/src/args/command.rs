@@ -297,12 +297,13 @@ pub(crate) enum Command {
     /// Sign in to a cluster with a token, key or invitation
     #[command(
         after_help = "Examples:\n  gossamer login                     (prompts)\n  gossamer login < lab.token\n  \
+        gossamer login https://lab.local:4069   (single sign-on)\n  \
         gossamer login --queue 10.1.0.7    (across routers)\n\n\
         The credentials are saved in ~/.config/gossamer, and used by commands that are not given a token. An invitation prompts for a \
         new password; without a terminal, it is read from the next line of input."
     )]
     Login {
-        /// The token, a key, or an invitation link; omit it to be prompted, which keeps it out of the shell history
+        /// The token, a key, an invitation link, or the URL of the web UI; omit it to be prompted, which keeps it out of the shell history
         credential: Option<String>,
     },
     /// Sign out and delete the saved credentials

@@ -1,6 +1,6 @@
 //! Commands by which people and their programs get in.
 
-use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::builder::{NonEmptyStringValueParser, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
 use gossamer_actions::rights::spell_group;
 use gossamer_actions::text::spelling::spell_label;
@@ -88,6 +88,9 @@ pub(crate) struct Invite {
     /// Let an existing person set a new password; the link gives access to their account
     #[arg(long, conflicts_with_all = ["read", "write", "own", "topics", "groups", "home"])]
     pub(crate) reset: bool,
+    /// Let the person sign in at the OpenID Connect provider, instead of with a password
+    #[arg(long)]
+    pub(crate) provider: bool,
 }
 
 #[derive(Subcommand, Debug)]
@@ -138,6 +141,27 @@ pub(crate) enum GroupAction {
         /// Its first members
         #[arg(value_name = "NAME", value_parser = parse_key_name)]
         members: Vec<String>,
+        /// Let everybody join who has this group at the OpenID Connect provider
+        #[arg(long, value_name = "VALUE", value_parser = NonEmptyStringValueParser::new())]
+        claim: Option<String>,
+    },
+    /// Let everybody join who has a group at the OpenID Connect provider
+    #[command(after_help = "Example:\n  gossamer group map staff office-staff\n\n\
+        Members who sign in at the provider leave, and join again when it next confirms them with this value.")]
+    Map {
+        /// Name of the group
+        #[arg(value_parser = parse_group_name)]
+        group: String,
+        /// The exact value in the provider's claim
+        #[arg(value_name = "VALUE", value_parser = NonEmptyStringValueParser::new())]
+        claim: String,
+    },
+    /// Detach a group from the provider; the members who came from there leave
+    #[command(after_help = "Example:\n  gossamer group unmap staff")]
+    Unmap {
+        /// Name of the group
+        #[arg(value_parser = parse_group_name)]
+        group: String,
     },
     /// List groups, with their members and rights
     #[command(after_help = "Example:\n  gossamer group ls")]

@@ -3,6 +3,7 @@
 use clap::Subcommand;
 
 use super::people::{Access, AdminAction, GroupAction, Invite, SessionAction};
+use super::provider::ProviderAction;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum PeopleCommand {
@@ -28,6 +29,9 @@ pub(crate) enum PeopleCommand {
         An administrator owns all files, manages people, and changes settings and alerts. Adding and removing one requires the token."
     )]
     Admin(AdminAction),
+    /// Set up single sign-on with OpenID Connect
+    #[command(subcommand, disable_help_subcommand = true, after_help = "Example:\n  gossamer provider show")]
+    Provider(ProviderAction),
     /// Create an invitation link with which a person sets a password
     #[command(after_help = "Examples:\n  gossamer invite anna --read photos/ --write photos/\n  \
         gossamer invite ben --group staff --home\n  \

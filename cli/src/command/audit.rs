@@ -8,6 +8,7 @@ use gossamer_proto::rights::{EVERYTHING, Rights};
 use gossamer_proto::setting::Setting;
 use gossamer_proto::v1::alert_change::Kind as AlertKind;
 use gossamer_proto::v1::backup_change::Kind as BackupKind;
+use gossamer_proto::v1::provider_change::Kind as ProviderKind;
 use gossamer_proto::v1::user_change::Kind as UserKind;
 use gossamer_proto::v1::{
     AuthorityStep, ChildKey, Grant, GroupStep, NotedChange, UserGroupStep, change_login::Change,
@@ -122,13 +123,17 @@ impl Row {
                 let details = granted.into_iter().chain(groups).collect::<Vec<_>>().join(", ");
                 ("key added", add.name, details)
             }
+            Some(Kind::Provider(change)) => change.kind.map_or(UNKNOWN, describe_provider_change),
             Some(Kind::ChangeGroup(change)) => {
                 let what = match change.step() {
                     GroupStep::Add => "group added",
                     GroupStep::Leave => "group left",
+                    GroupStep::Map if change.claim.is_empty() => "group unmapped",
+                    GroupStep::Map => "group mapped",
                     GroupStep::Join | GroupStep::Unspecified => "group joined",
                 };
-                (what, change.name, change.members.join(", "))
+                let claim = (!change.claim.is_empty()).then(|| format!("claim {}", change.claim));
+                (what, change.name, Vec::from_iter(change.members.into_iter().chain(claim)).join(", "))
             }
             Some(Kind::SetAdministrator(set)) => {
                 let what = if set.is_administrator { "administrator added" } else { "administrator removed" };
@@ -274,6 +279,26 @@ fn user_change(change: UserKind) -> (&'static str, String, String) {
         UserKind::RemoveAccessKey(id) => ("access key removed", id),
     };
     (what, object, String::new())
+}
+
+fn describe_provider_change(change: ProviderKind) -> (&'static str, String, String) {
+    let list_claims = |values: &[String]| {
+        if values.is_empty() { "no claims".to_owned() } else { format!("claims {}", values.join(", ")) }
+    };
+    match change {
+        ProviderKind::Set(set) => ("provider set", set.issuer, format!("client {}", set.client_id)),
+        ProviderKind::Remove(_) => ("provider removed", String::new(), String::new()),
+        ProviderKind::Resume(name) => ("person resumed", name, String::new()),
+        ProviderKind::SignIn(it) => (
+            "signed in at the provider",
+            it.name,
+            format!("as {} with {}: {}", it.label, list_claims(&it.claim_values), it.device),
+        ),
+        ProviderKind::Confirm(it) => {
+            ("person confirmed", it.name, format!("with {}", list_claims(&it.claim_values)))
+        }
+        ProviderKind::Suspend(it) => ("person suspended", it.name.clone(), it.cause().explain().to_owned()),
+    }
 }
 
 fn backup_change(change: Option<BackupKind>) -> (&'static str, String) {

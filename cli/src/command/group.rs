@@ -23,23 +23,30 @@ struct Row<'a> {
     read: Vec<&'a str>,
     write: Vec<&'a str>,
     own: Vec<&'a str>,
+    /// The value at the provider that makes a person a member.
+    claim: Option<&'a str>,
 }
 
 pub(super) async fn run(common: &Common, action: GroupAction) -> Result<(), Failure> {
-    let (step, name, members) = match action {
+    let (step, name, members, claim) = match action {
         GroupAction::Ls => return print(common, &own_client(common).await?, None).await,
         GroupAction::Rm { group } => return remove(common, &group).await,
-        GroupAction::Add { group, members } => (GroupStep::Add, group, members),
-        GroupAction::Join(change) => (GroupStep::Join, change.group, change.members),
-        GroupAction::Leave(change) => (GroupStep::Leave, change.group, change.members),
+        GroupAction::Add { group, members, claim } => (GroupStep::Add, group, members, claim),
+        GroupAction::Join(change) => (GroupStep::Join, change.group, change.members, None),
+        GroupAction::Leave(change) => (GroupStep::Leave, change.group, change.members, None),
+        GroupAction::Map { group, claim } => (GroupStep::Map, group, Vec::new(), Some(claim)),
+        GroupAction::Unmap { group } => (GroupStep::Map, group, Vec::new(), None),
     };
     check_name(&name)?;
     let client = own_client(common).await?;
     let keys = client.keys().await?;
-    Groups(&client).change(step, &name, &members).await?;
+    Groups(&client).change_with_claim(step, &name, &members, claim.as_deref().unwrap_or_default()).await?;
     print(common, &client, Some(&name)).await?;
     if step == GroupStep::Leave {
         return check_departure(&client, &Departure::of_members(&keys, &name, members)).await;
+    }
+    if step == GroupStep::Map && keys.iter().any(|key| key.name == name && key.claim != claim) {
+        return check_departure(&client, &Departure::of_bound(&keys, &name)).await;
     }
     if step == GroupStep::Add && !common.quiet && !common.json {
         tell!("To give it rights: gossamer key grant {name} --read FOLDER/");
@@ -83,6 +90,7 @@ async fn print(common: &Common, client: &Client, only: Option<&str>) -> Result<(
         }
         let members = if members.is_empty() { "none".to_owned() } else { members.join(", ") };
         lines.push(vec![group.name.clone(), "members".to_owned(), members]);
+        lines.extend(group.claim.iter().map(|claim| vec![String::new(), "claim".to_owned(), claim.clone()]));
         for (scope, rights) in &group.grants {
             lines.push(vec![String::new(), rights.to_string(), shown(scope).to_owned()]);
         }
@@ -106,6 +114,7 @@ impl<'a> Row<'a> {
             read: list_scopes(Rights::READ),
             write: list_scopes(Rights::WRITE),
             own: list_scopes(Rights::OWN),
+            claim: group.claim.as_deref(),
         }
     }
 }

@@ -40,6 +40,9 @@ pub(super) fn message(command: &Command) -> &'static str {
         Command::OfPeople(PeopleCommand::Admin(_)) => {
             "interrupted; the person may still be changed, see `gossamer admin ls`"
         }
+        Command::OfPeople(PeopleCommand::Provider(_)) => {
+            "interrupted; the provider may still be changed, see `gossamer provider show`"
+        }
         Command::Alert(_) => "interrupted; alerts may still be changed, see `gossamer alert ls`",
         Command::Hook(_) => "interrupted; the hook may still be changed, see `gossamer hook ls`",
         Command::Mirror(_) => "interrupted; the mirror may still be changed, see `gossamer mirror ls`",

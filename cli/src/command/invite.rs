@@ -3,7 +3,7 @@
 use gossamer_actions::rights::Home;
 use gossamer_actions::text::name::shown;
 use gossamer_client::Kind;
-use gossamer_client::logins::{InvitationLink, id_of};
+use gossamer_client::logins::{InvitationLink, SignInMethod, id_of};
 use gossamer_proto::input::typed::for_shell;
 use gossamer_proto::rights::Rights;
 use gossamer_world::World;
@@ -47,9 +47,10 @@ pub(super) async fn run(common: &Common, invite: Invite) -> Result<(), Failure> 
     if let Some(home) = &home {
         home.add_grant(&mut grants);
     }
+    let method = if invite.provider { SignInMethod::Provider } else { SignInMethod::Password };
     let invited = match invite.reset {
-        true => client.invite(&invitation, &[]).await.map(drop),
-        false => client.invite_new(&invitation, &grants, &invite.groups).await,
+        true => client.invite_again(&invitation, method).await,
+        false => client.invite_new(&invitation, &grants, &invite.groups, method).await,
     };
     invited.map_err(|error| match error.kind() {
         Kind::NotFound if !invite.reset && invite.groups.is_empty() => Failure::new(
@@ -86,7 +87,8 @@ pub(super) async fn run(common: &Common, invite: Invite) -> Result<(), Failure> 
     }
     qr::tell(&link.url);
     let until = until_ms.map(|until| format!(", until {}", size::minute(until))).unwrap_or_default();
-    tell!("Give this link to {name}, for a browser or for `gossamer login`. It works once{until}");
+    let usable = if invite.provider { "a browser" } else { "a browser or for `gossamer login`" };
+    tell!("Give this link to {name}, for {usable}. It works once{until}");
     if let Some(trust_url) = &link.trust_url {
         tell!(
             "A new device first gets the cluster's certificate at {trust_url}. It has to show this fingerprint (SHA-256):"

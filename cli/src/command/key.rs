@@ -65,6 +65,9 @@ struct Row {
     /// The day, in UTC.
     #[serde(skip_serializing_if = "Option::is_none")]
     last_used: Option<String>,
+    /// Why a person who signs in at the provider has no rights now.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    suspended: Option<&'static str>,
 }
 
 pub(super) async fn run(common: &Common, action: KeyAction) -> Result<(), Failure> {
@@ -294,7 +297,9 @@ fn lines(key: &KeyInfo) -> Vec<Vec<String>> {
     let groups = (!key.groups.is_empty()).then(|| format!("in {}", key.groups.join(" ")));
     let role = key.is_administrator.then(|| "administrator".to_owned());
     let used = key.last_used.as_ref().map(|day| format!("last used {day}"));
-    let remarks: Vec<String> = [role, until, maker, groups, used].into_iter().flatten().collect();
+    let suspended =
+        key.binding.as_ref().filter(|binding| binding.is_suspended()).map(|_| "suspended".to_owned());
+    let remarks: Vec<String> = [suspended, role, until, maker, groups, used].into_iter().flatten().collect();
     let mut head = Some((key.name.clone(), (!remarks.is_empty()).then(|| remarks.join(", "))));
     let mut line = |rights: String, scope: &str| {
         let (name, remarks) = head.take().unwrap_or_default();
@@ -352,6 +357,7 @@ impl Row {
             groups: key.groups,
             is_administrator: key.is_administrator,
             last_used: key.last_used,
+            suspended: key.binding.and_then(|binding| binding.explain_suspension()),
             withheld: key.withheld.iter().map(|scope| shown(scope).to_owned()).collect(),
         }
     }

@@ -1,6 +1,7 @@
 //! Lists what stays in effect when a key or the token is revoked, so that a person can decide about it.
 
 use gossamer_actions::rights::Remains;
+use gossamer_client::provider::Provider;
 use gossamer_client::users::Users;
 use gossamer_client::{Client, LastingEffect, Target, best_informed};
 use gossamer_proto::report::machine_names::MachineNames;
@@ -136,6 +137,12 @@ async fn secrets(client: &Client) -> Result<Vec<String>, Failure> {
     }
     for key in Users(client).list().await?.access_keys {
         secrets.push(format!("the secret of the access key {}: `mc admin accesskey rm` ends it", key.id));
+    }
+    if let Some(provider) = Provider(client).read().await? {
+        secrets.push(format!(
+            "the client secret and the refresh tokens of {}: replace the secret there, and run `gossamer provider set`",
+            provider.issuer
+        ));
     }
     for name in client.keys_with_password().await? {
         secrets.push(format!(

@@ -11,6 +11,7 @@ use gossamer_client::connect::given::refusals;
 use gossamer_client::logins::{INVITATION_FRAGMENT, PasswordHash, Purpose, id_of};
 use gossamer_client::{Client, ConnectError, Token};
 use gossamer_proto::health::clocks;
+use gossamer_proto::input::public_url::PublicUrl;
 use gossamer_proto::v1::Description;
 use gossamer_world::World;
 use serde::Serialize;
@@ -27,6 +28,9 @@ use crate::{question, this_machine, user_files};
 const LOGOUT_TIMEOUT: Duration = Duration::from_secs(5);
 /// S3 refuses requests from a clock that is off by more than this.
 const MAX_CLOCK_SKEW_MS: u64 = 15 * 60 * 1000;
+
+/// The view of the web UI that signs in at the provider, and shows a key.
+const COMMAND_LINE_FRAGMENT: &str = "#/sign-in/command-line";
 
 /// A login in JSON. Fields are only ever added.
 #[derive(Serialize)]
@@ -82,6 +86,7 @@ async fn given(common: &Common, typed: Option<String>) -> Result<Given, Failure>
         }
         (None, None) => question::secret("Token, key or invitation (not shown)".to_owned()).await?,
     };
+    let text = if is_page(&text) { ask_for_key(text.trim()).await? } else { text };
     // Some messengers encode the sign.
     let text = text.replace("%40", "@");
     match text.split_once(INVITATION_FRAGMENT) {
@@ -93,9 +98,21 @@ async fn given(common: &Common, typed: Option<String>) -> Result<Given, Failure>
         }
         None => Err(Failure::new(
             USAGE,
-            "give the token, a key, or the link of an invitation. With a password, sign in to the web UI, and get a key under Account",
+            "give the token, a key, the link of an invitation, or for single sign-on the URL of the web UI. With a password, sign in to the web UI, and get a key under Account",
         )),
     }
+}
+
+/// Whether a text is the URL of a web UI, and no invitation.
+fn is_page(text: &str) -> bool {
+    text.trim().parse::<PublicUrl>().is_ok()
+}
+
+/// The browser brings the key, because only a key proves to this program which cluster it has reached.
+async fn ask_for_key(page: &str) -> Result<String, Failure> {
+    tell!("Open this address, sign in, and paste the key that it shows:");
+    tell!("  {}/{COMMAND_LINE_FRAGMENT}", page.trim_end_matches('/'));
+    question::secret("Key (not shown)".to_owned()).await
 }
 
 async fn reach(common: &Common, login: &SavedLogin) -> Result<(Client, ClusterAccess), Failure> {

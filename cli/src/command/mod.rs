@@ -58,6 +58,7 @@ mod other_clusters;
 mod pair;
 mod ping;
 mod prefix;
+mod provider;
 mod publish;
 mod put;
 mod quota;
@@ -170,6 +171,7 @@ async fn run_for_people(common: &Common, command: PeopleCommand) -> Result<(), F
         PeopleCommand::Admin(action) => Box::pin(admin::run(common, action)).await,
         PeopleCommand::Group(action) => Box::pin(group::run(common, action)).await,
         PeopleCommand::Invite(invite) => Box::pin(invite::run(common, invite)).await,
+        PeopleCommand::Provider(action) => Box::pin(provider::run(common, action)).await,
         PeopleCommand::Session(action) => session::run(common, action).await,
     }
 }

@@ -149,7 +149,8 @@ impl OpenLink {
 
 async fn is_person(client: &Client, own: &Token) -> Result<bool, AskError> {
     let Some(name) = own.client() else { return Ok(false) };
-    Ok(client.keys_with_password().await?.iter().any(|person| person == name))
+    let has_password = client.keys_with_password().await?.iter().any(|person| person == name);
+    Ok(has_password || client.find_holder(name).await?.is_some_and(|key| key.binding.is_some()))
 }
 
 fn refuse_name(error: impl ToString) -> AskError {

@@ -27,8 +27,7 @@ impl InvitationLink {
     /// The link at the best address that the page has.
     pub fn new(endpoints: &Endpoints, invitation: &Token) -> Self {
         let direct = endpoints.for_browsers().filter(|_| endpoints.public_url.is_none());
-        let page = direct.map(|page| format!("{}/", page.url())).or_else(|| endpoints.public_url.clone());
-        let url = format!("{}{INVITATION_FRAGMENT}{invitation}", page.as_deref().unwrap_or(LOCAL_PAGE));
+        let url = format!("{}{INVITATION_FRAGMENT}{invitation}", locate_page(endpoints));
         let roots = endpoints.roots.iter().filter(|root| direct.is_some() && root.scope == Scope::Names);
         let fingerprints: Vec<String> = roots.map(|root| root.fingerprint()).collect();
         let trust_url = direct
@@ -39,4 +38,10 @@ impl InvitationLink {
         );
         InvitationLink { url, trust_url, fingerprints, warning }
     }
+}
+
+/// Returns the URL at which people are told to open the web UI, with a final slash.
+pub fn locate_page(endpoints: &Endpoints) -> String {
+    let direct = || endpoints.for_browsers().map(|page| format!("{}/", page.url()));
+    endpoints.public_url.clone().or_else(direct).unwrap_or_else(|| LOCAL_PAGE.to_owned())
 }

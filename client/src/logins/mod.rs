@@ -18,10 +18,11 @@ use gossamer_proto::rights::Rights;
 use gossamer_proto::v1::{self, ChildKind, Code, Failure, change_key, change_login::Change};
 
 pub use self::for_programs::{FormerPassword, PasswordRequest, ProgramPassword};
-pub use self::link::{INVITATION_FRAGMENT, InvitationLink};
+pub use self::link::{INVITATION_FRAGMENT, InvitationLink, locate_page};
 pub use self::list::{Child, Purpose};
 pub use self::password::{MIN_PASSWORD_CHARS, PasswordError, PasswordHash};
 use crate::groups::Groups;
+use crate::provider::Provider;
 use crate::{AskError, Client, Kind, Token};
 pub use gossamer_proto::login::ChildId;
 pub use gossamer_proto::password::Protocol;
@@ -33,6 +34,15 @@ pub enum Invitee {
     New,
     /// The key was there before. Accepting the invitation replaces its password.
     Existing,
+}
+
+/// How an invited person signs in from then on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SignInMethod {
+    /// With a password that they choose.
+    Password,
+    /// At the cluster's provider, with the account that they use for the invitation.
+    Provider,
 }
 
 /// The id that this key has if it is a child key.
@@ -72,10 +82,11 @@ impl Client {
         invitation: &Token,
         grants: &[(String, Rights)],
         groups: &[String],
+        method: SignInMethod,
     ) -> Result<(), AskError> {
         let name = parent(invitation);
         let doing = format!("invite {name}");
-        let invite = Change::Invite(child(ChildKind::Invitation, invitation, ""));
+        let invite = self.describe_invitation(invitation, method).await?;
         // This comes first, so that no key is left behind if the requester or the cluster cannot invite.
         let check = change_key::Change::CheckLogin(command(name, invite.clone()));
         match self.change_key(doing.clone(), check).await {
@@ -91,7 +102,30 @@ impl Client {
         }
     }
 
-    /// Fails as [`Client::accept_invitation`] would, but does not spend the invitation.
+    /// Lets the holder of `invitation` take over the existing key of that name.
+    pub async fn invite_again(&self, invitation: &Token, method: SignInMethod) -> Result<(), AskError> {
+        let name = parent(invitation);
+        self.change_login(format!("invite {name}"), name, self.describe_invitation(invitation, method).await?)
+            .await
+    }
+
+    async fn describe_invitation(
+        &self,
+        invitation: &Token,
+        method: SignInMethod,
+    ) -> Result<Change, AskError> {
+        let is_for_provider = method == SignInMethod::Provider;
+        // An older leader would make one for a password.
+        if is_for_provider && Box::pin(Provider(self).read()).await?.is_none() {
+            let failure =
+                Failure::new(Code::Invalid, "this cluster has no provider; `gossamer provider set` adds one");
+            return Err(AskError::Failure { doing: format!("invite {}", parent(invitation)), failure });
+        }
+        Ok(Change::Invite(v1::ChildKey { is_for_provider, ..child(ChildKind::Invitation, invitation, "") }))
+    }
+
+    /// Fails as [`Client::accept_invitation`] would, but does not spend the invitation. A valid one that is for the provider fails
+    /// with [`Kind::Condition`].
     pub async fn check_invitation(&self, invitation: &Token) -> Result<(), AskError> {
         let accept = acceptance(invitation, PasswordHash::unmatchable(), &self.sibling(invitation), "");
         let check = change_key::Change::CheckLogin(command(parent(invitation), accept));

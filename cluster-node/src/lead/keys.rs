@@ -90,6 +90,9 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
         Some(Change::Group(change)) => return groups::change(lead, operation, change, term).await,
         Some(Change::Administrator(set)) => return administrators::change(lead, operation, set, term).await,
         Some(Change::Used(used)) => return note_use(lead, used, term).await,
+        Some(Change::Provider(change)) => {
+            return Box::pin(super::provider::change(lead, operation, change, term)).await;
+        }
         _ => {}
     }
     if matches!(kind, Kind::AdoptKey(_))
@@ -109,6 +112,8 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
         add.withheld.clear();
         add.is_administrator = false;
         add.used_day = 0;
+        add.binding = None;
+        add.claim.clear();
         let Some(access) = lead.node.catalogue.access() else { return unavailable("no catalogue here yet") };
         let inherited = access.clients.keys.get(&operation.by).map_or(0, |maker| maker.record.until_ms);
         add.until_ms = [add.until_ms, inherited].into_iter().filter(|ms| *ms > 0).min().unwrap_or(0);

@@ -7,6 +7,7 @@
 //! - [`placement`]: decides which nodes store the content of large files
 //! - [`upkeep`]: proposes the entries that let old operations be forgotten and chunks be freed; `idle_collects`: when it stops
 //! - `level`: raises the level of the cluster; `token`: replaces the token; `keys`: changes and ends keys of people and programs
+//! - `provider`: signs people in with OpenID Connect, and confirms them
 //! - `address`: names the address owner; `authorities`: makes and replaces certificate authorities
 //! - `history`: undo, snapshots and S3 versions; `clock`: finds the time on which most voters agree
 //! - `shares`: chooses the machine that serves the SMB shares; `stuck_uploads`: notices that uploads are not committed any more
@@ -35,6 +36,7 @@ pub mod membership;
 mod mounts;
 mod moves;
 pub mod placement;
+mod provider;
 mod put_many;
 mod queue_servers;
 mod revoke;
@@ -86,6 +88,8 @@ pub(crate) struct Lead {
     renewals: Renewals,
     /// What the SMB services have reported.
     smb_rosters: shares::Rosters,
+    /// Connections to the OpenID Connect provider.
+    provider_senders: Arc<provider::Senders>,
     /// Locked while a placement is planned and proposed.
     planner: Mutex<placement::Planner>,
     /// Locked for reading while a node is admitted or marked as removed, and for writing while the level rises or the token is replaced. So
@@ -105,6 +109,7 @@ impl Lead {
             subscriptions: ProgressTable::default(),
             renewals: Renewals::default(),
             smb_rosters: shares::Rosters::default(),
+            provider_senders: provider::Senders::new(&node),
             planner: Mutex::default(),
             admitting: RwLock::default(),
             node,
@@ -199,6 +204,7 @@ async fn maintain(lead: &Arc<Lead>) {
         Box::pin(mounts::run(lead)),
         Box::pin(moves::run(lead)),
         Box::pin(placement::run(lead)),
+        Box::pin(provider::confirm::run(lead)),
         links::run(lead),
     );
 }

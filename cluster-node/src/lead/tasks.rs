@@ -13,8 +13,8 @@ use tokio_util::task::TaskTracker;
 
 use super::membership::remove;
 use super::{
-    Lead, admit, alerts, authorities, backup, configure, history, keys, level, mounts, placement, put_many,
-    queue_servers, shares, subscriptions, token, transaction,
+    Lead, admit, alerts, authorities, backup, configure, history, keys, level, mounts, placement, provider,
+    put_many, queue_servers, shares, subscriptions, token, transaction,
 };
 use crate::agreement::gate;
 use crate::neighbours;
@@ -104,6 +104,8 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
         task::Kind::RenewToken(renew) => Box::pin(token::renew(lead, renew, term)).await,
         task::Kind::ReadQueueServers(_) => Box::pin(queue_servers::list(lead, term)).await,
         task::Kind::ChangeKey(change) => Box::pin(keys::change(lead, change, term)).await,
+        task::Kind::BeginSignIn(begin) => Box::pin(provider::sign_in::begin(lead, begin)).await,
+        task::Kind::FinishSignIn(finish) => Box::pin(provider::sign_in::finish(lead, finish, term)).await,
         task::Kind::ChangeSubscription(change) => Box::pin(subscriptions::change(lead, change, term)).await,
         task::Kind::ReadSubscriptions(read) => {
             Box::pin(subscriptions::list(lead, claim.by, read.place)).await

@@ -64,6 +64,24 @@ impl HttpSender {
         Ok(body.ok().and_then(Result::ok).map(|body| body.to_bytes()).unwrap_or_default())
     }
 
+    /// Returns the whole answer, whatever its status. The caller limits the time.
+    pub(crate) async fn call(
+        &self,
+        url: &Url,
+        request: Request<Full<Bytes>>,
+        max_bytes: usize,
+    ) -> Result<Response<Vec<u8>>, String> {
+        let stream = self.connect(url).await?;
+        let (answer, _connection) =
+            exchange(stream, request).await.map_err(|error| format!("{}: {error}", url.addr))?;
+        let (head, body) = answer.into_parts();
+        let body = Limited::new(body, max_bytes)
+            .collect()
+            .await
+            .map_err(|error| format!("{}: {error}", url.addr))?;
+        Ok(Response::from_parts(head, body.to_bytes().into()))
+    }
+
     async fn send(&self, url: &Url, request: Request<Full<Bytes>>) -> Result<Answer, String> {
         let stream = self.connect(url).await?;
         let answer = match timeout(ANSWER_TIMEOUT, exchange(stream, request)).await {

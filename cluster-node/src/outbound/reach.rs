@@ -44,6 +44,8 @@ const METADATA_ADDRESSES: [IpAddr; 6] = [
 pub(crate) enum Reach {
     Hooks(Members),
     Alerts,
+    /// The host that the token has named as the provider. It may be where a receiver of alerts may.
+    Provider,
 }
 
 impl Reach {
@@ -113,14 +115,16 @@ pub(crate) async fn allowed(
     }
     match reach {
         Reach::Hooks(members) => keep_for_hooks(node, members, found).await,
-        Reach::Alerts => keep_for_alerts(found),
+        Reach::Alerts => keep_for_operator("alerts", found),
+        Reach::Provider => keep_for_operator("the cluster", found),
     }
 }
 
-fn keep_for_alerts(mut found: Vec<SocketAddr>) -> Result<Vec<SocketAddr>, String> {
+/// `who` names the sender in the error.
+fn keep_for_operator(who: &str, mut found: Vec<SocketAddr>) -> Result<Vec<SocketAddr>, String> {
     let refuse = |at: &SocketAddr| {
         let ip = real_destination(at.ip());
-        why_not(ip).filter(|_| !ip.is_loopback()).map(|why| format!("alerts may not reach {ip}, {why}"))
+        why_not(ip).filter(|_| !ip.is_loopback()).map(|why| format!("{who} may not reach {ip}, {why}"))
     };
     let refusal = found.iter().find_map(refuse);
     found.retain(|at| refuse(at).is_none());
@@ -234,11 +238,13 @@ mod tests {
             ["169.254.169.254", "::ffff:169.254.169.254", "fd00:ec2::254", "100.100.100.200", "0.0.0.0"]
         {
             assert!(
-                keep_for_alerts(vec![at(closed)]).unwrap_err().starts_with("alerts may not reach"),
+                keep_for_operator("alerts", vec![at(closed)])
+                    .unwrap_err()
+                    .starts_with("alerts may not reach"),
                 "{closed}"
             );
             for open in ["127.0.0.1", "::1", "10.1.0.7"] {
-                assert_eq!(keep_for_alerts(vec![at(closed), at(open)]), Ok(vec![at(open)]));
+                assert_eq!(keep_for_operator("alerts", vec![at(closed), at(open)]), Ok(vec![at(open)]));
             }
         }
     }

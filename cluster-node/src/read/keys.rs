@@ -20,6 +20,7 @@ use crate::storage::catalogue::client_keys::{ClientKey, ClientKeys, Missing};
 use crate::storage::catalogue::key_groups::Groups;
 use crate::storage::catalogue::links::{self, GuardedLink};
 use crate::storage::catalogue::makers::Makers;
+use crate::storage::catalogue::provider::BoundPeople;
 use crate::storage::kv::backend::BackendError;
 
 /// Returns the keys, without their secrets unless one is asked for by its id. The caller has passed a read barrier.
@@ -136,7 +137,9 @@ fn passwords(clients: &ClientKeys, by: u64, name: &str) -> Answer {
     if by != MEMBER {
         return rights::refused(clients, by, &Missing::Token);
     }
-    let passwords = clients.children().filter(|(_, child)| child.protocol().is_some());
+    let passwords = clients
+        .children()
+        .filter(|(key, child)| child.protocol().is_some() && BoundPeople(clients).admit(key, child));
     let passwords = passwords.filter(|(key, _)| name.is_empty() || key.record.name == name);
     let keys = passwords.map(|(key, child)| {
         let child =
@@ -216,6 +219,13 @@ fn contains(outer: &str, inner: &str) -> bool {
         (Some(outer), Some(inner)) => topic::covers(outer, inner),
         _ => scopes_of(inner).any(|scope| scope == outer),
     }
+}
+
+/// Returns the provider without its secret. The caller has passed a read barrier.
+pub(super) fn provider(catalogue: &Catalogue) -> Answer {
+    let Some(access) = catalogue.access() else { return unavailable("no catalogue here yet") };
+    let provider = access.clients.provider_rows.provider.as_deref().map(v1::Provider::without_secret);
+    Answer::Done(outcome::Kind::Provider(Box::new(v1::ProviderFound { provider })))
 }
 
 /// Returns the last changes, as many as fit into an answer. The caller has passed a read barrier.

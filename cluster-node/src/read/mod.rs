@@ -228,6 +228,7 @@ impl Server {
             task::Kind::Watch(watch) => self.watch(watch),
             task::Kind::ReadLogins(read) => keys::logins(&self.node.catalogue, by, read),
             task::Kind::ReadKeys(read) => keys::keys(&self.node.catalogue, by, read),
+            task::Kind::ReadProvider(_) => keys::provider(&self.node.catalogue),
             task::Kind::ReadNotes(read) => keys::notes(&self.node.catalogue, read),
             task::Kind::ReadSettings(_) => {
                 settings::settings(&self.node.catalogue, &self.node.exposure.settings())

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use gossamer_proto::v1;
 
 use crate::storage::catalogue::client_keys::ClientKeys;
+use crate::storage::catalogue::provider::BoundPeople;
 use crate::storage::catalogue::user_groups::UserGroups;
 use crate::storage::catalogue::users::Users;
 
@@ -48,11 +49,20 @@ pub(super) fn collect_policies(
 
 /// The key with this id, or with this child key for S3. Its `id`, `secret` and `salt` are those of that login.
 pub(super) fn reveal_login(clients: &ClientKeys, id: &str) -> Option<v1::AddKey> {
-    let own = clients.with_id(id).map(|key| (&key.record, &key.record.secret, key.record.salt.clone()));
-    let child = || clients.s3_child(id).map(|(key, child)| (&key.record, &child.secret, Bytes::new()));
-    own.or_else(child).map(|(record, secret, salt)| {
+    let own = clients.with_id(id).map(|key| (&**key, &key.record.secret, key.record.salt.clone()));
+    let child = || clients.s3_child(id).map(|(key, child)| (key, &child.secret, Bytes::new()));
+    // A signature alone is enough for some policies and access control lists.
+    let found = own.or_else(child).filter(|(key, ..)| !BoundPeople(clients).hold_back(key));
+    found.map(|(key, secret, salt)| {
         let (id, secret) = (id.to_owned(), secret.clone());
-        v1::AddKey { public_key: Bytes::new(), greeting: Bytes::new(), id, secret, salt, ..record.clone() }
+        v1::AddKey {
+            public_key: Bytes::new(),
+            greeting: Bytes::new(),
+            id,
+            secret,
+            salt,
+            ..key.record.clone()
+        }
     })
 }
 

@@ -5,6 +5,7 @@ import { ask, open } from './dialog.js';
 import { coded, copyable, el } from './elements.js';
 import { moment } from './format.js';
 import { currentPassword, newPassword } from './password.js';
+import { review } from './review.js';
 import { session } from './session.js';
 
 const NOUNS = { session: 'session', invitation: 'invitation', s3: 'S3 key', smb: 'SMB password', webdav: 'WebDAV password', pair: 'pair key' };
@@ -19,9 +20,14 @@ export function show(main) {
       (/** @type {Child[]} */ all) => list.replaceChildren(...all.length ? all.map((child) => line(child, draw)) : [el('li', {}, 'There are none.')]),
       (problem) => list.replaceChildren(el('li.error', { role: 'alert' }, problem.message)));
   };
+  if (session.awaits_review) main.append(review());
+  const bound = [
+    el('p.soft', {}, 'You have none here, because you use single sign-on.'),
+    el('div.buttons', {}, el('a.button', { href: '#/sign-in/command-line' }, 'Use the command line')),
+  ];
   main.append(
     el('section', { 'aria-labelledby': 'password' }, el('div.heading', {}, el('h2', { id: 'password' }, 'Password')),
-      session.has_password
+      session.is_bound ? bound : session.has_password
         ? el('div.buttons', {},
           el('button', { type: 'button', onclick: () => changePassword(draw) }, 'Change the password'),
           el('button', { type: 'button', onclick: () => commandLine(draw) }, 'Use the command line'))

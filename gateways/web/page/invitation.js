@@ -3,6 +3,7 @@
 import { ask } from './api.js';
 import { coded, el } from './elements.js';
 import { newPassword } from './password.js';
+import { leaveForProvider } from './provider.js';
 import { signIn } from './session.js';
 
 /**
@@ -15,13 +16,27 @@ export function show(main, path) {
   const door = el('section.door', {}, el('p', { role: 'status' }, 'Checking the invitation …'));
   main.append(door);
   ask('POST', '/api/invitations/check', { invitation }).then(
-    () => door.replaceWith(form(invitation)),
+    (answer) => door.replaceWith(answer?.provider ? toProvider(invitation) : form(invitation)),
     (problem) => door.replaceChildren(
       el('h2', {}, problem.passes ? 'The invitation cannot be checked now' : 'This invitation does not work'),
       el('p.error', { role: 'alert' }, coded(problem.message)),
       el('div', {}, problem.passes
         ? el('button', { type: 'button', onclick: () => location.reload() }, 'Try again')
         : el('a.button', { href: '#/files/' }, 'Sign in'))));
+}
+
+/**
+ * @param {string} invitation
+ * @returns {HTMLElement}
+ */
+function toProvider(invitation) {
+  const [name] = invitation.split('@');
+  const error = el('p.error', { role: 'alert' });
+  const leave = () => leaveForProvider({ invitation }).catch((problem) => error.replaceChildren(...coded(problem.message)));
+  return el('section.door', { 'aria-labelledby': 'door-title' },
+    el('h2', { id: 'door-title' }, `Welcome, ${name}`),
+    el('p', {}, `The account with which you sign in next becomes ${name} here.`),
+    error, el('div', {}, el('button.primary', { type: 'button', onclick: leave }, 'Continue with single sign-on')));
 }
 
 /**

@@ -4,6 +4,7 @@ import { ask as request } from './api.js';
 import { ask, open } from './dialog.js';
 import { coded, copyable, el } from './elements.js';
 import { choiceFields } from './groups.js';
+import { findProvider } from './provider.js';
 import { qrCode } from './qr.js';
 import { rightsFields } from './rights.js';
 import { spelledField } from './spelling.js';
@@ -33,14 +34,25 @@ export function invite(known, groups, done) {
   const home = el('input', { type: 'checkbox' });
   const choices = [joined.element, el('label.check', {}, home, 'A private space in home/'), el('label.check', {}, hasOwn, 'Rights of their own'), own];
   const readChoices = () => ({ groups: joined.value(), home: home.checked, ...(hasOwn.checked ? value() : {}) });
+  /** @type {HTMLInputElement} */
+  const usesProvider = el('input', { type: 'checkbox' });
+  const method = el('div', {});
+  const asking = findProvider().then((provider) => {
+    if (!provider) return;
+    usesProvider.checked = true;
+    method.append(el('label.check', {}, usesProvider, `They sign in at ${provider.host}, without a password here`));
+  });
+  // The failure is shown when the form is sent.
+  asking.catch(() => {});
   const { dialog } = ask({
     title: `Invite ${known ?? 'a person'}`, button: 'Make the link',
     content: known
-      ? [el('p', {}, `Whoever opens the link chooses a new password for ${known}. That ends the former password and its sessions.`)]
-      : [name.element, choices],
+      ? [el('p', {}, `Whoever opens the link chooses a new password for ${known}. That ends the former password and its sessions.`), method]
+      : [name.element, choices, method],
     act: async () => {
       const asked = known ? { name: known, reset: true } : { name: await name.value(), ...readChoices() };
-      const link = await request('POST', '/api/invitations', asked);
+      await asking;
+      const link = await request('POST', '/api/invitations', { ...asked, provider: usesProvider.checked });
       dialog.close();
       show(asked.name, link);
       done();

@@ -45,7 +45,7 @@ export function show(main) {
     el('div.heading', {}, el('h2', { id }, title), button), el('p.soft', {}, help), list);
   main.append(
     section('people', 'People', may('own', '/') && el('button.primary', { type: 'button', onclick: () => invite(null, listGroups(), draw) }, 'Invite a person'),
-      'They sign in with their name and a password.', people),
+      'They sign in with their name and a password, or by single sign-on.', people),
     section('groups', 'Groups', may('own', '/') && el('button', { type: 'button', onclick: () => addGroup(keys, draw) }, 'New group'),
       'The rights of a group add to those of its members.', groups),
     section('keys', 'Keys for programs', el('button', { type: 'button', onclick: () => add(draw) }, 'New key'),
@@ -78,8 +78,9 @@ function line(key, keys, done) {
   const until = key.until ? ` · until ${moment(Date.parse(key.until))}` : '';
   const maker = key.maker ? ` · by ${key.maker}` : '';
   const used = key.last_used ? ` · last used ${key.last_used}` : '';
-  const badge = [key.holder === 'invited' && 'invited', key.is_administrator && 'administrator'].filter(Boolean).map((text) => el('span.badge', {}, text));
-  return el('li', {}, key.link ? describeLink(key.link) : el('div', {}, el('b', {}, key.name), badge, el('p.soft', {}, rights(key) + until + maker + joined + members + used)),
+  const provider = (key.account && ` · signs in as ${key.account}`) || (key.claim && ` · at the provider: ${key.claim}`) || '';
+  const badge = [key.holder === 'invited' && 'invited', key.is_administrator && 'administrator', key.suspended && 'suspended'].filter(Boolean).map((text) => el('span.badge', {}, text));
+  return el('li', {}, key.link ? describeLink(key.link) : el('div', {}, el('b', {}, key.name), badge, el('p.soft', {}, rights(key) + until + maker + joined + members + provider + used)),
     el('div.buttons', {},
       (key.is_administrator ? session.is_owner : may('own', '/')) && !/^(link-|@)/.test(key.name) && el('button', { type: 'button', 'aria-label': `Invite ${key.name} to choose a password`, onclick: () => invite(key.name, [], done) },
         key.holder === 'program' ? 'Invite' : 'Invite again'),

@@ -26,6 +26,7 @@ const VIEWS = {
   settings: { title: 'Settings', load: () => import('./settings.js'), who: () => session.signed_in && session.is_administrator },
   account: { title: 'Account', load: () => import('./account.js'), who: () => session.signed_in && !session.open },
   invitation: { title: 'Invitation', load: () => import('./invitation.js'), who: () => true, unlisted: true },
+  'sign-in': { title: 'Sign in', load: () => import('./sign-in.js'), who: () => true, unlisted: true },
 };
 
 let view = null;
@@ -35,7 +36,9 @@ let turn = 0;
 /** Shows what the address names. A view that is open already gets only its new path. */
 async function route() {
   const [, name = '', path = ''] = /^#\/([^/?]*)\/?(.*)$/.exec(location.hash) ?? [];
-  const next = VIEWS[name] ? name : '';
+  const asked = VIEWS[name] ? name : '';
+  // A suspended person would otherwise see only empty folders.
+  const next = asked === 'files' && session.awaits_review ? 'account' : asked;
   if (next === view && leave.follow) return leave.follow(path);
   turn += 1;
   const mine = turn;

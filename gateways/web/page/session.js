@@ -2,9 +2,10 @@
 
 import { ask, Problem, SECRET } from './api.js';
 import { el } from './elements.js';
+import { findProvider } from './provider.js';
 
 /** The last answer of `/api/session`. */
-export let session = { signed_in: false, name: '', is_owner: false, is_administrator: false, has_password: false, takes_passwords: false, has_root_user: false, needs: 'key', rights: [] };
+export let session = { signed_in: false, name: '', is_owner: false, is_administrator: false, has_password: false, is_bound: false, awaits_review: false, takes_passwords: false, has_root_user: false, needs: 'key', rights: [] };
 
 /** The entry of the browser's storage that changes when somebody signs in or out. */
 export const CHANGED = 'signed in or out';
@@ -31,7 +32,14 @@ function announce() {
  * @param {{key: string} | {name: string, password: string} | {invitation: string, password: string}} proof
  */
 export async function signIn(proof) {
-  const answer = await ask('POST', '/api/session', { ...proof, second_secret: true });
+  await keepSession(await ask('POST', '/api/session', { ...proof, second_secret: true }));
+}
+
+/**
+ * Takes the answer that has signed this browser in.
+ * @param {?{secret: string}} answer
+ */
+export async function keepSession(answer) {
   localStorage.setItem(SECRET, answer?.secret ?? '');
   await refresh();
   if (!session.signed_in) throw new Problem('The browser did not keep the sign-in. Allow cookies for this address, then try again.', 'invalid');
@@ -92,9 +100,17 @@ function form(done) {
       button.disabled = false;
     }
   };
+  const elsewhere = el('div', { hidden: true });
+  // The form does not wait for this, because the token works while the cluster does not answer.
+  findProvider().then((provider) => {
+    if (!provider) return;
+    elsewhere.append(el('a.button.primary', { href: '#/sign-in/' }, `Sign in with ${provider.host}`));
+    elsewhere.hidden = false;
+  }, () => {});
   const hasName = session.takes_passwords || session.has_root_user;
   return el('form.door', { onsubmit: submit, 'aria-labelledby': 'door-title' },
     el('h2', { id: 'door-title' }, 'Sign in to see files'),
+    elsewhere,
     hasName && [el('label', { for: 'person' }, 'Your name'), name],
     el('label', { for: 'key' }, hasName ? 'Your key or password' : 'Your key'),
     el('div.copyable', {}, key, button),

@@ -67,6 +67,12 @@ struct KeyResponse {
     is_administrator: bool,
     /// The day, in UTC.
     last_used: Option<String>,
+    /// What the provider calls a person who signs in there.
+    account: Option<String>,
+    /// Why that person has no rights now.
+    suspended: Option<&'static str>,
+    /// The value at the provider that makes a person a member of this group.
+    claim: Option<String>,
 }
 
 /// The answer to a change after which access has not ended as it was meant to.
@@ -83,7 +89,7 @@ pub(crate) fn answer_remaining(remaining: Vec<String>) -> Response<Body> {
 #[derive(Clone, Copy, Serialize)]
 #[serde(rename_all = "snake_case")]
 enum Holder {
-    /// It has a password.
+    /// It has a password, or an account at the provider.
     Person,
     /// It has an invitation, and no password yet.
     Invited,
@@ -116,6 +122,9 @@ impl KeyResponse {
             groups: key.groups,
             is_administrator: key.is_administrator,
             last_used: key.last_used,
+            suspended: key.binding.as_ref().and_then(|binding| binding.explain_suspension()),
+            account: key.binding.map(|binding| binding.label),
+            claim: key.claim,
             withheld: key.withheld.iter().map(|scope| shown(scope).to_owned()).collect(),
             name: key.name,
             asleep: key.asleep,
@@ -146,7 +155,8 @@ impl Page {
         let (children, with_password) = tokio::try_join!(member.children(), member.keys_with_password())?;
         let invitations = children.into_iter().filter(|child| child.purpose == Purpose::Invitation);
         let mut people: BTreeMap<_, _> = invitations.map(|child| (child.name, Holder::Invited)).collect();
-        people.extend(with_password.into_iter().map(|name| (name, Holder::Person)));
+        let bound = keys.iter().filter(|key| key.binding.is_some()).map(|key| key.name.clone());
+        people.extend(with_password.into_iter().chain(bound).map(|name| (name, Holder::Person)));
         Ok(json(&keys.iter().map(|key| KeyResponse::of(key.clone(), &people, &keys)).collect::<Vec<_>>()))
     }
 

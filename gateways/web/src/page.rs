@@ -23,6 +23,7 @@ use crate::dav::WebDav;
 use crate::guard::Guard;
 use crate::history::History;
 use crate::logins::Passwords;
+use crate::logins::provider::SingleSignOn;
 use crate::refusal::{Refusal, RefusalKind};
 use crate::sign_outs::SignOuts;
 
@@ -56,6 +57,7 @@ pub struct Page {
     pub(crate) seals: Seals,
     pub(crate) sign_outs: SignOuts,
     pub(crate) passwords: Passwords,
+    pub(crate) single_sign_on: SingleSignOn,
     pub(crate) webdav: WebDav,
     pub(crate) guard: Guard,
     pub(crate) cluster: DescriptionCache,
@@ -85,6 +87,7 @@ impl Page {
         Ok(Page {
             sign_outs: SignOuts::new(&world, clients.member()),
             passwords: Passwords::new(&world),
+            single_sign_on: SingleSignOn::new(),
             webdav: WebDav::new(&world, clients.member()),
             clients,
             seals: Seals::new(&world),

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use gossamer_proto::provider::CALLBACK_PATH;
 use gossamer_proto::rights::Rights;
 use gossamer_proto::serving::http::set_header;
 use gossamer_proto::serving::sent::{Sent, end_after_refusal};
@@ -25,6 +26,7 @@ use crate::files::copy::{self, Source};
 use crate::files::{archive, change, get, list, past, put, quota, rollback, versions};
 use crate::guard::{Cors, Guard};
 use crate::links::guest;
+use crate::logins::provider;
 use crate::page::Page;
 use crate::proxy::Arrival;
 use crate::refusal::{Refusal, RefusalKind};
@@ -130,7 +132,7 @@ fn cors(parts: &Parts) -> Cors {
 /// Whether there is anything at or below this path. Other paths get 404 whatever their `Host` is, because monitoring tools may use any name
 /// for this machine.
 fn is_known(path: &str) -> bool {
-    let folders = ["/api/", "/dav/", "/files/", "/page/", "/share/", "/trust/"];
+    let folders = ["/api/", "/dav/", "/files/", "/page/", "/share/", "/sign-in/", "/trust/"];
     matches!(path, "/" | "/tree" | "/trust" | websocket::PATH)
         || folders.iter().any(|folder| path.starts_with(folder))
 }
@@ -185,6 +187,14 @@ impl Page {
             ("GET", "/api/session") => self.show_session(call).await,
             ("POST", "/api/session") => Box::pin(self.sign_in(call, body)).await,
             ("POST", "/api/invitations/check") => self.check_invitation(call, &read_json(body).await?).await,
+            ("GET", "/api/provider") => Box::pin(provider::show(self)).await,
+            ("POST", "/api/sign-in") => {
+                Box::pin(self.single_sign_on.begin(self, call, read_json(body).await?)).await
+            }
+            ("PUT", "/api/sign-in") => {
+                Box::pin(self.single_sign_on.finish(self, call, read_json(body).await?)).await
+            }
+            ("GET", _) if path.strip_prefix('/') == Some(CALLBACK_PATH) => Ok(provider::pass_to_page(call)),
             ("DELETE", "/api/session") => self.sign_out(call).await,
             _ => {
                 if let Some(name) = path.strip_prefix("/page/") {
@@ -312,6 +322,7 @@ impl Page {
             ("POST", "/api/sessions") => {
                 self.begin_for_command_line(call, session, self.read_body(call, body).await?).await
             }
+            ("POST", "/api/resume") => Box::pin(provider::resume(session)).await,
             ("PUT", "/api/password") => {
                 self.change_password(call, session, self.read_body(call, body).await?).await
             }

@@ -64,6 +64,10 @@ struct SessionResponse {
     rights: Vec<Right>,
     /// Whether the user has signed in with a password.
     has_password: bool,
+    /// Whether the user signs in at the provider.
+    is_bound: bool,
+    /// Whether the user has no rights until `POST /api/resume`.
+    awaits_review: bool,
     /// Whether passwords may be sent on this connection.
     takes_passwords: bool,
     /// Whether this machine runs in MinIO mode.
@@ -212,6 +216,7 @@ impl Page {
         let shown = match found {
             Ok((session, info)) => {
                 let is_administrator = info.as_ref().is_none_or(|key| key.is_administrator);
+                let binding = info.as_ref().and_then(|key| key.binding.clone());
                 let (is_owner, info) = (session.is_owner(), info.map(|info| (info.name, info.grants)));
                 let (name, grants) = info.unwrap_or_default();
                 let grants = if is_owner { vec![(EVERYTHING.to_owned(), Rights::OWN)] } else { grants };
@@ -224,7 +229,9 @@ impl Page {
                     is_administrator,
                     needs: None,
                     rights,
-                    has_password: session.id.and_then(SessionId::login).is_some(),
+                    has_password: session.id.and_then(SessionId::login).is_some() && binding.is_none(),
+                    is_bound: binding.is_some(),
+                    awaits_review: binding.is_some_and(|binding| binding.awaits_review),
                     takes_passwords,
                     has_root_user,
                 }

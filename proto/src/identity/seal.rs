@@ -30,6 +30,8 @@ pub enum Purpose {
     Link,
     /// Temporary credentials for S3.
     S3Session,
+    /// What a browser keeps while it signs in at the provider.
+    SignIn,
 }
 
 /// Why something cannot be opened.
@@ -52,6 +54,7 @@ impl Purpose {
             Purpose::Upload => "gossamer 2026-12 ticket of an upload",
             Purpose::Link => "gossamer 2027-01 password of a link",
             Purpose::S3Session => "gossamer 2027-01 temporary credentials for S3",
+            Purpose::SignIn => "gossamer 2027-01 sign-in at the provider",
         }
     }
 }

@@ -154,6 +154,8 @@ declare_tasks! {
         ChangeAlerts(_)          => Operation,   NoGuests,   AfterRestore,  Need::Administrator;
         ReadAlerts(_)            => NoOperation, NoGuests,   AfterRestore,  Need::Administrator;
         TestReceiver(_)          => NoOperation, NoGuests,   AfterRestore,  Need::Administrator;
+        BeginSignIn(_)           => NoOperation, NoGuests,   AfterRestore,  Need::Token;
+        FinishSignIn(_)          => NoOperation, NoGuests,   AfterRestore,  Need::Token;
         ChangeRoots(_)           => Operation,   NoGuests,   DuringRestore, Need::Token;
         ChangeBackup(task)       => Operation,   NoGuests,   classify_backup(task), Need::Token;
     }
@@ -170,6 +172,7 @@ declare_tasks! {
         ReadHistory(_)           => NoOperation, NoGuests,   DuringRestore, Need::Nothing;
         ReadPublished(task)      => NoOperation, NoGuests,   AfterRestore,  need_folder_of(&task.prefix);
         ReadAccess(_)            => NoOperation, NoGuests,   AfterRestore,  Need::Nothing;
+        ReadProvider(_)          => NoOperation, NoGuests,   AfterRestore,  Need::Nothing;
         ReadKeys(_)              => NoOperation, NoGuests,   DuringRestore, Need::Nothing;
         ReadLogins(_)            => NoOperation, NoGuests,   DuringRestore, Need::Nothing;
         ReadRoots(_)             => NoOperation, NoGuests,   DuringRestore, Need::Nothing;
@@ -188,6 +191,8 @@ impl Kind {
             Kind::SendFile(_)
                 | Kind::Ping(_)
                 | Kind::TestReceiver(_)
+                | Kind::BeginSignIn(_)
+                | Kind::FinishSignIn(_)
                 | Kind::RemoveNode(_)
                 | Kind::ListLost(_)
         )
@@ -260,7 +265,7 @@ mod tests {
         assert_eq!(
             name_all(|task| task.queue() == Queue::ReadQueue),
             "List LookUp Read ReadAccess ReadBackups ReadHistory ReadKeys ReadLogins ReadMany ReadNeighbours ReadNotes \
-             ReadPast ReadPublished ReadRoots ReadSettings Serve Watch"
+             ReadPast ReadProvider ReadPublished ReadRoots ReadSettings Serve Watch"
         );
         assert_eq!(
             name_all(|task| task.terms().audience == AlsoGuests),
@@ -275,8 +280,8 @@ mod tests {
         );
         assert_eq!(
             name_all(|task| matches!(task.terms().need, Need::Token)),
-            "ChangeBackup ChangeRoots DrainNode Join ListLost Mark ReadBackups ReadQueueServers RemoveNode RenewToken \
-             ReportSmb"
+            "BeginSignIn ChangeBackup ChangeRoots DrainNode FinishSignIn Join ListLost Mark ReadBackups ReadQueueServers \
+             RemoveNode RenewToken ReportSmb"
         );
         assert_eq!(
             name_all(|task| matches!(task.terms().need, Need::Administrator)),
@@ -284,7 +289,7 @@ mod tests {
         );
         assert_eq!(
             name_all(|task| matches!(task.terms().need, Need::Nothing)),
-            "Ping PutMany ReadAccess ReadHistory ReadKeys ReadLogins ReadMany ReadMounts ReadPast ReadRoots \
+            "Ping PutMany ReadAccess ReadHistory ReadKeys ReadLogins ReadMany ReadMounts ReadPast ReadProvider ReadRoots \
              ReadShares ReadSubscriptions RenewMount Serve Transact"
         );
     }

@@ -93,6 +93,8 @@ fn is_saved((key, value): &Row) -> Result<bool, BackendError> {
         [b'g', b's', ..] => false,
         // The placement names those machines.
         [b'a', b'p'] => false,
+        // Refresh tokens, which are outdated within the hour, and which a rehearsal must not redeem.
+        [b'g', b'r', ..] => false,
         // Remembered operations.
         [b'o', ..] => false,
         _ => true,
@@ -142,6 +144,15 @@ fn restored((key, value): Row, saved: v1::Moment) -> Result<Row, BackendError> {
             bucket.set_shortening(v1::Shortening::None);
             bucket.retained = without_undo(bucket.retained);
             bucket.encode_to_vec()
+        }
+        [client_key::KIND, ..] => {
+            let (_, mut record) = client_key::decode(&key, value.clone())?;
+            let Some(binding) = &mut record.binding else { return Ok((key, value)) };
+            binding.has_refresh_token = false;
+            if binding.suspension() == v1::Suspension::None {
+                binding.set_suspension(v1::Suspension::Unconfirmed);
+            }
+            record.encode_to_vec()
         }
         [client_key::LOGINS_KIND, ..] => {
             // Login sessions and invitations may have been ended or spent since.

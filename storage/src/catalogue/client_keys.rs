@@ -23,9 +23,10 @@ use self::requester::Requester;
 use super::key_groups::{GroupGrants, Groups};
 use super::links::GuardedLink;
 use super::makers::Makers;
+use super::provider::ProviderRows;
 use super::reasons::Reasons;
 pub use super::rows::client_key::Sleep;
-use super::rows::{client_key, globals};
+use super::rows::{client_key, globals, member, provider};
 use super::users::UserRows;
 use crate::kv::backend::{Backend, BackendError, prefix_end};
 
@@ -47,6 +48,8 @@ pub struct ClientKeys {
     pub keys: BTreeMap<u64, Arc<ClientKey>>,
     /// The policies of users, and access keys.
     pub user_rows: UserRows,
+    /// The OpenID Connect provider.
+    pub provider_rows: ProviderRows,
     /// The numbers of the links to each file and folder, which every write looks up.
     links: BTreeMap<String, BTreeSet<u64>>,
     /// Shared, because every change of a key copies this struct.
@@ -82,7 +85,17 @@ impl ClientKeys {
             let (number, logins) = client_key::decode_logins(&key, &value)?;
             keys.entry(number).or_default().logins = logins;
         }
-        let mut all = ClientKeys { user_rows: UserRows::read(backend)?, ..keys.into_iter().collect() };
+        for (key, value) in
+            backend.scan(provider::TOKEN_KIND, &prefix_end(provider::TOKEN_KIND), usize::MAX)?
+        {
+            let number = member::node(&key[provider::TOKEN_KIND.len()..])?;
+            keys.entry(number).or_default().refresh_token = String::from_utf8_lossy(&value).into_owned();
+        }
+        let mut all = ClientKeys {
+            user_rows: UserRows::read(backend)?,
+            provider_rows: ProviderRows::read(backend)?,
+            ..keys.into_iter().collect()
+        };
         all.follow_level(globals::decode(backend.get(&globals::KEY)?)?.level());
         Ok(all)
     }
@@ -133,10 +146,12 @@ impl ClientKeys {
         Protocol::of_requester(by).is_none_or(|protocol| key.password(protocol).is_some()).then_some(key)
     }
 
-    /// Returns the key whose grants a requester has. That of an upload link allows less than it says, and that of a suspended link nothing.
+    /// Returns the key whose grants a requester has. That of an upload link allows less than it says, and that of a suspended link or
+    /// person nothing.
     pub(super) fn find_granted(&self, by: u64) -> Option<&Arc<ClientKey>> {
         let is_withheld = |link: GuardedLink<'_>| link.takes_uploads() || link.is_suspended();
         self.of_requester(by)
+            .filter(|key| !key.is_suspended())
             .filter(|key| key.record.link.is_none() || !GuardedLink::find(self, by).is_some_and(is_withheld))
     }
 

@@ -8,6 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gossamer_records::group::{self, MAX_MEMBERS_AT_ONCE, MAX_PER_KEY};
+use gossamer_records::provider;
 use gossamer_records::rights::{GUESTS, KEYS, Rights};
 use gossamer_records::v1::{self, GroupStep};
 
@@ -23,6 +24,10 @@ pub enum Refusal {
     NoKey(String),
     #[error("{key} is not in {group}")]
     NoMember { key: String, group: String },
+    #[error("the provider decides whether {key} is in {group}; change it there")]
+    Mapped { key: String, group: String },
+    #[error("the value of a claim has 1 to {} bytes, and no control characters", provider::MAX_NAME_BYTES)]
+    Claim,
     #[error("there is a group {0} already")]
     Exists(String),
     #[error(
@@ -45,7 +50,7 @@ pub enum Refusal {
 pub struct Plan {
     /// The number of the group; `None` for a new one.
     pub group: Option<u64>,
-    /// The keys that join or leave.
+    /// The keys that join or leave. When a group is mapped, these leave.
     pub members: BTreeSet<u64>,
 }
 
@@ -133,6 +138,12 @@ impl<'a> Groups<'a> {
             .map(|group| &**group)
     }
 
+    /// Returns what the row of a key has for these groups.
+    pub(super) fn describe_memberships(groups: BTreeSet<u64>) -> Option<Box<v1::Memberships>> {
+        let numbers = Vec::from_iter(groups);
+        (!numbers.is_empty()).then(|| Box::new(v1::Memberships { numbers, names: Vec::new() }))
+    }
+
     /// Returns a key, and then its groups.
     pub(super) fn list_with(self, key: &'a ClientKey) -> impl Iterator<Item = &'a ClientKey> {
         std::iter::once(key).chain(self.list_of(key))
@@ -150,8 +161,20 @@ impl<'a> Groups<'a> {
         let group = match change.step() {
             GroupStep::Unspecified => return Err(Refusal::Malformed),
             GroupStep::Add => self.check_new(&change.name).map(|()| None)?,
-            GroupStep::Join | GroupStep::Leave => Some(self.find(&change.name)?),
+            GroupStep::Join | GroupStep::Leave | GroupStep::Map => Some(self.find(&change.name)?),
         };
+        if !change.claim.is_empty() && !provider::is_name(&change.claim) {
+            return Err(Refusal::Claim);
+        }
+        let claim = group.map_or(&change.claim, |number| &self.0.keys[&number].record.claim);
+        if let Some(number) = group.filter(|_| change.step() == GroupStep::Map) {
+            let is_dropped =
+                |member: &u64| *claim != change.claim && self.0.keys[member].record.binding.is_some();
+            return Ok(Plan {
+                group,
+                members: self.list_members(number).into_iter().filter(is_dropped).collect(),
+            });
+        }
         if change.members.len() > MAX_MEMBERS_AT_ONCE || (change.members.is_empty() && group.is_some()) {
             return Err(Refusal::MemberCount);
         }
@@ -160,6 +183,9 @@ impl<'a> Groups<'a> {
             let (number, key) = self.0.named(name).ok_or_else(|| Refusal::NoKey(name.clone()))?;
             if number == GUESTS || key.is_group() || key.is_link() || key.is_user() {
                 return Err(Refusal::CannotJoin(name.clone()));
+            }
+            if key.record.binding.is_some() && !claim.is_empty() {
+                return Err(Refusal::Mapped { key: name.clone(), group: change.name.clone() });
             }
             let joined = key.record.group_numbers();
             let is_member = group.is_some_and(|group| joined.contains(&group));

@@ -42,6 +42,10 @@ pub enum Refusal {
     ReservedName(Protocol),
     /// The key is that of a link, a user or a group.
     NoPerson,
+    /// An invitation is to be for the provider, but there is none.
+    NoProvider,
+    /// The invitation is accepted only by signing in at the provider.
+    ForProvider,
     /// No correct program sends this.
     Malformed,
 }
@@ -91,10 +95,15 @@ impl ClientKeys {
 /// Returns the number of the key, and its logins after the change.
 pub fn changed(access: &Access, command: &v1::ChangeLogin) -> Result<(u64, v1::Logins), Refusal> {
     let change = command.change.as_ref().ok_or(Refusal::Malformed)?;
+    let is_for_provider = matches!(change, Change::Invite(invitation) if invitation.is_for_provider);
+    if is_for_provider && access.clients.provider_rows.provider.is_none() {
+        return Err(Refusal::NoProvider);
+    }
     let missing = if matches!(change, Change::Accept(_)) { Refusal::NoInvitation } else { Refusal::NoKey };
     let (number, key) =
         access.clients.named(&command.name).filter(|(number, _)| *number != GUESTS).ok_or(missing)?;
-    if key.record.link.is_some() || key.is_user() || key.is_group() {
+    if key.record.link.is_some() || key.is_user() || key.is_group() || (is_for_provider && key.is_root_user())
+    {
         return Err(Refusal::NoPerson);
     }
     let mut edit = Edit { access, number, logins: key.logins.clone(), now_ms: command.now_ms };
@@ -104,7 +113,9 @@ pub fn changed(access: &Access, command: &v1::ChangeLogin) -> Result<(u64, v1::L
             edit.add(ChildKind::Invitation, Some(invitation))?;
         }
         Change::Accept(accept) => {
-            edit.spend(&accept.invitation)?;
+            if edit.spend(&accept.invitation)?.is_for_provider {
+                return Err(Refusal::ForProvider);
+            }
             edit.set_password(accept.password.as_ref(), None)?;
             edit.add(ChildKind::Session, accept.session.as_ref())?;
         }
@@ -129,15 +140,25 @@ pub fn changed(access: &Access, command: &v1::ChangeLogin) -> Result<(u64, v1::L
 }
 
 /// The logins of one key while they are being changed.
-struct Edit<'a> {
-    access: &'a Access,
-    number: u64,
-    logins: v1::Logins,
-    now_ms: u64,
+pub(super) struct Edit<'a> {
+    pub(super) access: &'a Access,
+    pub(super) number: u64,
+    pub(super) logins: v1::Logins,
+    pub(super) now_ms: u64,
 }
 
 impl Edit<'_> {
-    fn spend(&mut self, public_key: &[u8]) -> Result<(), Refusal> {
+    /// Spends an invitation that is for the provider, and ends the password and all sessions.
+    pub(super) fn accept_for_provider(&mut self, public_key: &[u8]) -> Result<(), Refusal> {
+        if !self.spend(public_key)?.is_for_provider {
+            return Err(Refusal::NoInvitation);
+        }
+        self.logins.password = None;
+        self.logins.children.retain(|child| child.kind() != ChildKind::Session);
+        Ok(())
+    }
+
+    fn spend(&mut self, public_key: &[u8]) -> Result<&ChildKey, Refusal> {
         let found = self.logins.children.iter_mut().find(|child| child.public_key == public_key);
         let invitation =
             found.filter(|child| child.kind() == ChildKind::Invitation).ok_or(Refusal::NoInvitation)?;
@@ -148,7 +169,7 @@ impl Edit<'_> {
             return Err(Refusal::Expired(until_ms));
         }
         invitation.spent_ms = self.now_ms.max(1);
-        Ok(())
+        Ok(invitation)
     }
 
     fn check_salt(&self, checked: &[u8]) -> Result<(), Refusal> {
@@ -183,7 +204,7 @@ impl Edit<'_> {
         self.add(protocol.kind(), add.child.as_ref())
     }
 
-    fn add(&mut self, kind: ChildKind, child: Option<&ChildKey>) -> Result<(), Refusal> {
+    pub(super) fn add(&mut self, kind: ChildKind, child: Option<&ChildKey>) -> Result<(), Refusal> {
         let child = child.filter(|child| child.kind() == kind && is_valid(child) && self.is_new(child));
         let child = child.ok_or(Refusal::Malformed)?;
         self.make_room(kind)?;

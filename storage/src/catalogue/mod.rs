@@ -7,6 +7,7 @@
 //! - [`access`]: how the members recognize each other; [`client_keys`]: keys of people and programs, and what each may do;
 //!   [`makers`]: the keys that limit others; [`key_groups`]: the groups that add to them; [`reasons`]: why a key has its rights
 //! - [`logins`]: the rules for their passwords and child keys; [`links`]: those for guarded links; [`administrators`]
+//! - [`provider`]: people who sign in with OpenID Connect
 //! - [`applied`]: results of commands
 //! - `digest`: a digest of all replicated rows, updated with every change
 //! - [`freeze`]: a view of the rows as of one entry, while apply continues
@@ -46,6 +47,7 @@ pub mod mounts;
 pub mod moves;
 pub mod nodes;
 pub mod past;
+pub mod provider;
 pub mod quotas;
 mod read;
 pub mod reasons;

@@ -53,6 +53,8 @@ enum Command {
         #[arg(long)]
         hide: bool,
     },
+    /// Lets a provider disable a person, and tries each of her credentials
+    Leaver,
     /// Takes the journeys that are written out
     Kept,
     /// Lets the room run out before each call of each program's save, through each interface
@@ -92,6 +94,7 @@ fn main() -> Result<()> {
         Command::Seeds(seeds) => seeds.take_journeys(),
         Command::Access { seeds, hide: false } => access::take_journeys(seeds).map(drop),
         Command::Access { seeds, hide: true } => access::find_hidden_roads(seeds),
+        Command::Leaver => access::take_leaver_journey(),
         Command::Kept => steps::kept::list_journeys().into_iter().try_for_each(take_steps),
         Command::Full { limit } => take_steps(steps::full::list_steps(limit)),
         Command::Bugs { seeds, bug: Some(sought) } => sought.find(seeds),

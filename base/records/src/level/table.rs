@@ -251,6 +251,17 @@ pub const LEVELS: &[Level] = &[
             ("AddKey", &[542]),
             ("Command", &[542]),
             ("NoteUse", &[1, 2]),
+            // OpenID Connect.
+            ("AddKey", &[543, 544]),
+            ("Binding", &[1, 2, 3, 4, 5, 6, 7, 8]),
+            ("ChangeGroup", &[541]),
+            ("ChildKey", &[541]),
+            ("Command", &[543]),
+            ("Confirm", &[1, 2, 3, 4, 5]),
+            ("Provider", &[1, 2, 3, 4, 5, 6, 7]),
+            ("ProviderChange", &[1, 2, 3, 4, 5, 6, 7]),
+            ("SignIn", &[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]),
+            ("Suspend", &[1, 2, 3]),
             // Far replicas.
             ("Admit", &[420, 421]),
             ("FarState", &[1, 2]),

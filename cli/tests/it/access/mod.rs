@@ -6,6 +6,7 @@ mod keys;
 mod links;
 pub(crate) mod new_token;
 mod passwords;
+mod provider;
 mod revoked;
 mod spelling;
 mod tokens;

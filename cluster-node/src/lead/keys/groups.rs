@@ -47,7 +47,8 @@ fn refuse(refusal: &Refusal) -> Answer {
     let code = match refusal {
         NoGroup(_) | NoKey(_) | NoMember { .. } => Code::NotFound,
         Exists(_) => Code::Condition,
-        Name(_) | CannotJoin(_) | TooManyGroups(_) | MemberCount | Full | Malformed => Code::Invalid,
+        Mapped { .. } => Code::Refused,
+        Name(_) | Claim | CannotJoin(_) | TooManyGroups(_) | MemberCount | Full | Malformed => Code::Invalid,
     };
     definite(code, refusal)
 }

@@ -53,6 +53,12 @@ async fn prepare(lead: &Lead, by: u64, change: &mut v1::ChangeLogin) -> Option<A
     let Some(access) = lead.node.catalogue.access() else {
         return Some(unavailable("no catalogue here yet"));
     };
+    // Lower levels do not have this field, and no provider.
+    if matches!(&change.change, Some(Change::Invite(child)) if child.is_for_provider)
+        && access.clients.provider_rows.provider.is_none()
+    {
+        return refusal(lead, change);
+    }
     if let Some(Change::Invite(_) | Change::AddPassword(_)) = change.change
         && let Some(inviter) = access.clients.keys.get(&by).filter(|key| key.record.until_ms > 0)
         && let Some((_, invited)) = access.clients.named(&change.name)
@@ -138,6 +144,13 @@ fn refusal(lead: &Lead, change: &v1::ChangeLogin) -> Option<Answer> {
         Refusal::NoPerson => {
             (Code::Invalid, format!("{name} is a link, a group or an S3 user, not a person"))
         }
+        Refusal::NoProvider => {
+            (Code::Invalid, "this cluster has no provider; `gossamer provider set` adds one".to_owned())
+        }
+        Refusal::ForProvider => (
+            Code::Condition,
+            "this invitation is for signing in at the provider: open its link in a browser".to_owned(),
+        ),
         Refusal::Malformed => (Code::Invalid, "the request is malformed".to_owned()),
     };
     Some(definite(code, why))

@@ -26,11 +26,30 @@ pub(super) fn list(
         ..make_row(Road::Unspecified, &key.record.name, &may, question.place)
     };
     let mut rows = Vec::from_iter(describe_relay(question, &template));
+    let provider = question.access.clients.provider_rows.provider.as_ref();
+    if let Some(provider) = provider.filter(|_| !key.record.claim.is_empty()) {
+        let detail = key.record.claim.clone();
+        rows.push(AccessRow {
+            road: Road::ProviderClaim.into(),
+            source: provider.issuer.clone(),
+            detail,
+            ..template.clone()
+        });
+    }
     if number != question.by && !question.has_requester(Rights::OWN, EVERYTHING) {
         return rows;
     }
     if key.logins.password.is_some() {
         rows.push(AccessRow { road: Road::Password.into(), ..template.clone() });
+    }
+    if let Some(binding) = &key.record.binding {
+        let detail = binding.label.clone();
+        rows.push(AccessRow {
+            road: Road::ProviderAccount.into(),
+            source: binding.issuer.clone(),
+            detail,
+            ..template.clone()
+        });
     }
     let now_ms = question.node.world.clock.unix_ms();
     rows.extend(key.logins.children.iter().filter_map(|child| describe_child(child, &template, now_ms)));

@@ -10,11 +10,20 @@ use super::{Page, Question, SurveyError, credentials, list_abilities, make_row};
 use crate::read::users::collect_policies;
 use crate::storage::catalogue::client_keys::ClientKey;
 use crate::storage::catalogue::links::GuardedLink;
+use crate::storage::catalogue::provider::BoundPeople;
 use crate::storage::catalogue::reasons::{Origin, Reason, Reasons};
 
 /// Returns the rows of the keys from `from.number` on. Those of that key begin at the place `from.name`.
 pub(super) fn list(question: Question<'_>, from: &AccessCursor) -> Result<Page, SurveyError> {
     let buckets = Buckets::read(question)?;
+    // A suspended person gets in again without a change in the cluster, so its roads are listed, as uncertain ones.
+    let people = BoundPeople(&question.access.clients);
+    let lifted = people.lift_suspensions().map(|clients| {
+        let mut access = question.access.clone();
+        access.clients = clients;
+        access
+    });
+    let question = Question { access: lifted.as_ref().unwrap_or(question.access), ..question };
     let mut page = Page::default();
     if from.number == 0 {
         page.add(describe_open_guests(question));
@@ -25,6 +34,12 @@ pub(super) fn list(question: Question<'_>, from: &AccessCursor) -> Result<Page, 
         }
         let mut rows = list_rights(question, &buckets, *number, key);
         rows.extend(credentials::list(question, *number, key, &rows));
+        if people.0.keys.get(number).is_some_and(|key| people.hold_back(key)) {
+            for row in &mut rows {
+                row.is_uncertain = true;
+                row.is_suspended = true;
+            }
+        }
         rows.retain(|row| *number != from.number || row.place >= from.name);
         rows.sort_by(|one, other| one.place.cmp(&other.place));
         for same_place in rows.chunk_by(|one, other| one.place == other.place) {
@@ -74,7 +89,11 @@ fn describe_reason(question: Question<'_>, key: &ClientKey, reason: Reason<'_>) 
         Origin::Group(group) => group,
     };
     let source = question.access.clients.name(group).to_owned();
-    AccessRow { source, ..make_row(Road::Membership, &key.record.name, &may, reason.place) }
+    let is_mapped =
+        question.access.clients.keys.get(&group).is_some_and(|group| !group.record.claim.is_empty());
+    let road =
+        if is_mapped && key.record.binding.is_some() { Road::MappedMembership } else { Road::Membership };
+    AccessRow { source, ..make_row(road, &key.record.name, &may, reason.place) }
 }
 
 fn describe_grant(

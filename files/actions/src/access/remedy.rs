@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use gossamer_client::KeyInfo;
 use gossamer_proto::group;
 use gossamer_proto::input::typed::for_shell;
 use gossamer_proto::v1::{AccessRow, Road};
@@ -15,6 +16,7 @@ pub enum Remedy<'a> {
     ReplaceToken,
     Revoke { key: &'a str, scope: &'a str },
     Leave { group: &'a str, key: &'a str },
+    Unmap(&'a str),
     RemoveAdministrator(&'a str),
     EndKey(&'a str),
     EndLink(&'a str),
@@ -34,6 +36,14 @@ pub enum Remedy<'a> {
 }
 
 impl<'a> Remedy<'a> {
+    /// What takes a member out of a group. Only its end takes a bound person out of a group that is mapped to a claim.
+    pub fn of_membership(member: &'a KeyInfo, group: &'a KeyInfo) -> Self {
+        if member.binding.is_some() && group.claim.is_some() {
+            return Remedy::EndKey(&member.name);
+        }
+        Remedy::Leave { group: &group.name, key: &member.name }
+    }
+
     /// `None` if no single command closes the road, or if it would name what the requester may not know.
     pub fn of(row: &'a AccessRow) -> Option<Self> {
         let key = row.who.as_str();
@@ -47,7 +57,8 @@ impl<'a> Remedy<'a> {
             Road::Administrator => Remedy::RemoveAdministrator(key),
             Road::Link | Road::GuardedLink => Remedy::EndLink(key),
             Road::UserPolicy => Remedy::DisableUser(source),
-            Road::Password => Remedy::EndKey(key),
+            Road::Password | Road::ProviderAccount | Road::MappedMembership => Remedy::EndKey(key),
+            Road::ProviderClaim => Remedy::Unmap(key),
             Road::Invitation
             | Road::Session
             | Road::S3Key
@@ -78,6 +89,9 @@ impl fmt::Display for Remedy<'_> {
             }
             Remedy::Leave { group, key } => {
                 write!(out, "gossamer group leave {} {key}", group.trim_start_matches(group::MARK))
+            }
+            Remedy::Unmap(group) => {
+                write!(out, "gossamer group unmap {}", group.trim_start_matches(group::MARK))
             }
             Remedy::RemoveAdministrator(key) => write!(out, "gossamer admin rm {key}"),
             Remedy::EndKey(key) => write!(out, "gossamer key end {key}"),

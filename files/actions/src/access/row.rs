@@ -40,7 +40,7 @@ impl ShownRow {
             place: (!is_credential(road)).then(|| shown(&row.place).to_owned()),
             road: road.as_str_name().trim_start_matches("ROAD_").to_ascii_lowercase(),
             why: explain(row),
-            condition: row.is_uncertain.then(|| name_condition(road)),
+            condition: row.is_uncertain.then(|| name_condition(row)),
             until: (row.until_ms > 0).then(|| json::time(row.until_ms)),
             end: Remedy::of(row).map(|remedy| remedy.to_string()),
         }
@@ -61,6 +61,8 @@ pub fn is_credential(road: Road) -> bool {
             | PairedFolder
             | AccessKey
             | OpenRelay
+            | ProviderAccount
+            | ProviderClaim
     )
 }
 
@@ -105,6 +107,9 @@ fn explain(row: &AccessRow) -> String {
         Road::Grant if row.who == GUESTS_NAME => format!("linked clusters, grant on {}", shown(source)),
         Road::Grant => format!("grant on {}{by_maker}", shown(source)),
         Road::Membership => format!("member of {source}"),
+        Road::MappedMembership => format!("member of {source}, as the provider says"),
+        Road::ProviderAccount => format!("account {detail} at {source}"),
+        Road::ProviderClaim => format!("whoever has the group {detail} at {source}"),
         Road::Administrator => "administrator".to_owned(),
         Road::Link => format!("share link to {}{by_maker}", shown(source)),
         Road::GuardedLink => format!("share link to {} with a password{by_maker}", shown(source)),
@@ -131,8 +136,9 @@ fn explain(row: &AccessRow) -> String {
     }
 }
 
-fn name_condition(road: Road) -> &'static str {
-    match road {
+fn name_condition(row: &AccessRow) -> &'static str {
+    match row.road() {
+        _ if row.is_suspended => "the provider lets the suspended person in again",
         Road::Link | Road::GuardedLink => "its file returns",
         Road::OpenRelay => "the relay runs",
         Road::Lifecycle => "a rule matches",

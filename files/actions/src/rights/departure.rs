@@ -28,6 +28,13 @@ impl Departure {
         Departure::of_members(keys, group, list_members(keys, group))
     }
 
+    /// Of the bound members of a group whose claim is about to change.
+    pub fn of_bound(keys: &[KeyInfo], group: &str) -> Departure {
+        let mut members = list_members(keys, group);
+        members.retain(|member| keys.iter().any(|key| key.name == *member && key.binding.is_some()));
+        Departure::of_members(keys, group, members)
+    }
+
     /// Of some members that are about to leave a group.
     pub fn of_members(keys: &[KeyInfo], group: &str, members: Vec<String>) -> Departure {
         let grants = keys.iter().filter(|key| key.name == group).flat_map(|key| &key.grants);
@@ -79,7 +86,7 @@ impl Departure {
                     let remedy = if holder.name == *name {
                         Remedy::Revoke { key: name, scope }
                     } else {
-                        Remedy::Leave { group: &holder.name, key: name }
+                        Remedy::of_membership(member, holder)
                     };
                     lines.push(format!(
                         "{name} may still {rights} {}, {origin}: `{remedy}` ends that",

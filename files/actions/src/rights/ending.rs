@@ -180,7 +180,8 @@ fn find_receiver(change: &NotedChange) -> Option<Receiver<'_>> {
         command::Kind::AddKey(add) => Some(Receiver::Key(&add.name)),
         command::Kind::GrantKey(grant) if !grant.grants.is_empty() => Some(Receiver::Key(&grant.name)),
         command::Kind::ChangeGroup(change)
-            if change.step() != GroupStep::Leave && !change.members.is_empty() =>
+            if change.step() != GroupStep::Leave
+                && !(change.members.is_empty() && change.claim.is_empty()) =>
         {
             Some(Receiver::Group(&change.name))
         }

@@ -39,9 +39,10 @@ pub async fn find_remaining_access(
         let remove = Remedy::RemoveAdministrator(name);
         lines.push(format!("{name} still owns everything as an administrator: `{remove}` ends that"));
     }
-    let joined: Vec<&String> =
-        keys.iter().filter(|key| key.name == name).flat_map(|key| &key.groups).collect();
-    for group in keys.iter().filter(|key| joined.contains(&&key.name)) {
+    let member = keys.iter().find(|key| key.name == name);
+    let joined =
+        keys.iter().filter_map(|group| Some((member.filter(|it| it.groups.contains(&group.name))?, group)));
+    for (member, group) in joined {
         for (scope, rights) in &group.grants {
             // Unlike the key's own grants, those of its groups stay within the revoked places.
             let stays = |place: &String| {
@@ -50,7 +51,7 @@ pub async fn find_remaining_access(
                     || (contains(place, scope) && !granted.iter().any(is_granted))
             };
             if revoked.iter().any(stays) {
-                let leave = Remedy::Leave { group: &group.name, key: name };
+                let leave = Remedy::of_membership(member, group);
                 lines.push(format!(
                     "{name} may still {rights} {} as a member of {}: `{leave}` ends that",
                     shown(scope),

@@ -2,7 +2,7 @@
 
 use gossamer_actions::rights::{Home, TypedRights, spell_group};
 use gossamer_client::Kind;
-use gossamer_client::logins::InvitationLink;
+use gossamer_client::logins::{InvitationLink, SignInMethod};
 use gossamer_proto::identity::token::Token;
 use gossamer_proto::transport::channel::Body;
 use hyper::{Response, StatusCode};
@@ -30,6 +30,9 @@ pub(crate) struct InviteRequest {
     /// It is for a key that exists.
     #[serde(default)]
     reset: bool,
+    /// The person signs in at the provider, and chooses no password.
+    #[serde(default)]
+    provider: bool,
 }
 
 #[derive(Serialize)]
@@ -55,7 +58,7 @@ impl Page {
         session: &Session,
         request: InviteRequest,
     ) -> Result<Response<Body>, Refusal> {
-        let InviteRequest { name, rights, groups, home, reset } = request;
+        let InviteRequest { name, rights, groups, home, reset, provider } = request;
         let mut grants = rights.parse()?;
         let groups: Vec<String> = groups.iter().map(|typed| spell_group(typed)).collect();
         if reset != (grants.is_empty() && groups.is_empty() && !home) {
@@ -73,9 +76,10 @@ impl Page {
         if let Some(home) = &home {
             home.add_grant(&mut grants);
         }
+        let method = if provider { SignInMethod::Provider } else { SignInMethod::Password };
         let invited = match reset {
-            true => Box::pin(session.client.invite(&invitation, &[])).await.map(drop),
-            false => Box::pin(session.client.invite_new(&invitation, &grants, &groups)).await,
+            true => Box::pin(session.client.invite_again(&invitation, method)).await,
+            false => Box::pin(session.client.invite_new(&invitation, &grants, &groups, method)).await,
         };
         if invited.as_ref().is_err_and(|error| error.kind() == Kind::Condition) {
             let why =
@@ -90,13 +94,19 @@ impl Page {
         Ok(json(&InviteResponse { link, code, notes }))
     }
 
-    /// `POST /api/invitations/check`, for anybody. It spares people choosing a password in vain.
+    /// `POST /api/invitations/check`, for anybody. It spares people choosing a password in vain, and says if they are to sign in at the
+    /// provider instead.
     pub(crate) async fn check_invitation(
         &self,
         call: &Call,
         request: &CheckRequest,
     ) -> Result<Response<Body>, Refusal> {
-        self.valid_invitation(call, &request.invitation).await.map(|_| status(StatusCode::NO_CONTENT))
+        match self.valid_invitation(call, &request.invitation).await {
+            Err(refusal) if refusal.why == RefusalKind::Exists => {
+                Ok(json(&serde_json::json!({ "provider": true })))
+            }
+            checked => checked.map(|_| status(StatusCode::NO_CONTENT)),
+        }
     }
 
     /// Returns the key of the new login session.

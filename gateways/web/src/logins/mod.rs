@@ -3,6 +3,7 @@
 //! # Layout
 //! - this file: sessions and changes of passwords; `invitations`: how people get a password
 //! - `passwords`: hashes them; `failures`: limits guessing; `devices`: the generated passwords of WebDAV
+//! - `provider`: signing in with OpenID Connect instead
 //!
 //! # Invariants
 //! - A password is taken only over TLS or loopback, even on a trusted network: people use the same one elsewhere.
@@ -13,6 +14,7 @@ mod devices;
 mod failures;
 mod invitations;
 mod passwords;
+pub(crate) mod provider;
 
 use gossamer_actions::text::spelling::spell_label;
 use gossamer_client::Login;

@@ -14,6 +14,7 @@ mod guests;
 mod links;
 mod logins;
 mod parsing;
+mod provider;
 mod revoked;
 mod sessions;
 mod thumbnails;

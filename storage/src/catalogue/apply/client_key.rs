@@ -15,7 +15,7 @@ use prost::Message;
 
 use super::draft::Draft;
 use super::note::note;
-use super::{CommandContext, key_group, links, user};
+use super::{CommandContext, key_group, links, provider, user};
 use crate::catalogue::applied::Applied;
 use crate::catalogue::client_keys::{ClientKey, ClientKeys};
 use crate::catalogue::key_groups::Groups;
@@ -73,7 +73,7 @@ pub(super) fn add(
         salt: Bytes::copy_from_slice(&add.salt),
         link: add.link.as_deref().map(|terms| Box::new(copy_terms(terms, context.by))),
         maker,
-        memberships: key_group::describe_memberships(groups),
+        memberships: Groups::describe_memberships(groups),
         ..v1::AddKey::default()
     };
     let link = record.link.as_deref().map(|terms| Box::new(terms.redacted()));
@@ -235,6 +235,9 @@ pub(super) fn remove(draft: &mut Draft<'_>, number: u64) -> Result<(), BackendEr
     let Some(key) = draft.access().clients.keys.get(&number).map(Arc::clone) else { return Ok(()) };
     if key.is_group() {
         key_group::dissolve(draft, number)?;
+    }
+    if let Some(binding) = &key.record.binding {
+        provider::bar(draft, number, binding)?;
     }
     draft.remove(client_key::key(number))?;
     for scope in key.grants.keys() {

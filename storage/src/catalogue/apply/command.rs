@@ -8,8 +8,8 @@ use super::quota::{self, Charge};
 use super::receipt::{self, Verdict};
 use super::{
     CommandContext, administrator, admit, alerts, authorities, backup, change_token, client_key, collect,
-    commit, copy_file, expire, history, key_group, login, mount, put, remove, retire, set_placement,
-    set_setting, subscription, transaction, user,
+    commit, copy_file, expire, history, key_group, login, mount, provider, put, remove, retire,
+    set_placement, set_setting, subscription, transaction, user,
 };
 use crate::catalogue::applied::Applied;
 use crate::catalogue::rows::operation;
@@ -172,6 +172,7 @@ fn execute(
         Some(Kind::ChangeGroup(change)) => key_group::apply(draft, context, change),
         Some(Kind::SetAdministrator(set)) => administrator::apply(draft, context, set),
         Some(Kind::NoteUse(used)) => client_key::note_use(draft, used),
+        Some(Kind::Provider(change)) => provider::apply(draft, context, change),
         Some(Kind::EndKey(end)) => client_key::end(draft, context, end),
         Some(Kind::ChangeLogin(change)) => login::apply(draft, context, change),
         Some(Kind::Users(change)) => user::apply(draft, context, change),

@@ -25,8 +25,14 @@ pub(super) fn apply(
         if number <= GUESTS || clients.keys.contains_key(&number) {
             return Ok(Applied::SealAgain);
         }
-        let record = v1::AddKey { name: change.name.clone(), ..v1::AddKey::default() };
+        let record =
+            v1::AddKey { name: change.name.clone(), claim: change.claim.clone(), ..v1::AddKey::default() };
         client_key::store(draft, number, ClientKey { record, ..ClientKey::default() }, Vec::new())?;
+    }
+    if change.step() == GroupStep::Map {
+        let mut group = ClientKey::clone(&draft.access().clients.keys[&number]);
+        group.record.claim.clone_from(&change.claim);
+        client_key::store(draft, number, group, Vec::new())?;
     }
     for member in members {
         move_member(draft, member, number, change.step())?;
@@ -41,21 +47,15 @@ pub(super) fn dissolve(draft: &mut Draft<'_>, group: u64) -> Result<(), BackendE
     members.into_iter().try_for_each(|member| move_member(draft, member, group, GroupStep::Leave))
 }
 
-/// Returns what the row of a key has for these groups.
-pub(super) fn describe_memberships(groups: BTreeSet<u64>) -> Option<Box<v1::Memberships>> {
-    let numbers = Vec::from_iter(groups);
-    (!numbers.is_empty()).then(|| Box::new(v1::Memberships { numbers, names: Vec::new() }))
-}
-
 fn move_member(draft: &mut Draft<'_>, member: u64, group: u64, step: GroupStep) -> Result<(), BackendError> {
     let Some(key) = draft.access().clients.keys.get(&member) else { return Ok(()) };
     let mut key = ClientKey::clone(key);
     let mut groups: BTreeSet<u64> = key.record.group_numbers().iter().copied().collect();
-    if step == GroupStep::Leave {
+    if matches!(step, GroupStep::Leave | GroupStep::Map) {
         groups.remove(&group);
     } else {
         groups.insert(group);
     }
-    key.record.memberships = describe_memberships(groups);
+    key.record.memberships = Groups::describe_memberships(groups);
     client_key::store(draft, member, key, Vec::new())
 }

@@ -45,6 +45,9 @@ pub(super) fn apply(
     if matches!(command.change, Some(Change::Invite(_))) {
         super::client_key::note_invited(draft, context.by, number)?;
     }
+    if matches!(command.change, Some(Change::Accept(_))) {
+        super::provider::unbind(draft, number)?;
+    }
     if is_noted {
         let change = command.change.as_ref().map(|change| redacted(change, &before));
         note(draft, context, Kind::ChangeLogin(v1::ChangeLogin { change, ..command.clone() }), 0)?;
@@ -60,7 +63,7 @@ fn ended_passwords(before: &v1::Logins, after: &v1::Logins, parent: u64) -> Vec<
 }
 
 /// Counts a change, and returns whether it is noted.
-fn take_from_quota(logins: &mut v1::Logins, now_ms: u64) -> bool {
+pub(super) fn take_from_quota(logins: &mut v1::Logins, now_ms: u64) -> bool {
     let today = now_ms / DAY_MS;
     let earlier = if logins.noted_day == today { logins.noted } else { 0 };
     (logins.noted_day, logins.noted) = (today, MAX_NOTED_PER_DAY.min(earlier + 1));

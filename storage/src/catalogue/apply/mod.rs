@@ -49,6 +49,7 @@ mod mount;
 mod move_folder;
 mod note;
 mod overwrite;
+mod provider;
 mod put;
 mod quota;
 mod raise;

@@ -20,6 +20,8 @@ pub struct ClientKey {
     pub asleep: BTreeMap<String, Sleep>,
     /// Its password and child keys.
     pub logins: v1::Logins,
+    /// With this the leader confirms a bound person. It is not in `record`, so no listing or backup has it. Empty if there is none.
+    pub refresh_token: String,
 }
 
 impl ClientKey {
@@ -40,7 +42,12 @@ impl ClientKey {
 
     /// Whether it belongs to a person who has signed in.
     pub fn is_person(&self) -> bool {
-        self.logins.password.is_some()
+        self.logins.password.is_some() || self.record.binding.is_some()
+    }
+
+    /// Whether it is a bound person who has no rights now.
+    pub fn is_suspended(&self) -> bool {
+        self.record.binding.as_ref().is_some_and(|binding| binding.is_suspended())
     }
 
     /// Whether it is the root user of MinIO mode, whose secret is given at each start.

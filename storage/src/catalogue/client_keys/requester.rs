@@ -6,7 +6,7 @@
 use gossamer_records::password::Protocol;
 use gossamer_records::rights::{self, EVERYTHING, GUESTS_NAME, MEMBER, Rights};
 use gossamer_records::subscription;
-use gossamer_records::v1::{self, command::Kind, history_change};
+use gossamer_records::v1::{self, command::Kind, history_change, provider_change};
 
 use super::{ClientKeys, Missing};
 use crate::catalogue::administrators::Administrators;
@@ -93,6 +93,9 @@ impl Requester<'_> {
             Kind::Unsubscribe(end) => owns(subscription::scope(&end.prefix)),
             Kind::History(change) => self.check_history(change),
             Kind::Mount(change) => clients.judge_mount(by, change),
+            Kind::Provider(v1::ProviderChange {
+                kind: Some(provider_change::Kind::Resume(name)), ..
+            }) if clients.named(name).is_some_and(|(number, _)| number == by) => Ok(()),
             Kind::SetSetting(_) | Kind::Alerts(_) => Administrators(clients).check(by),
             Kind::NoteProgress(_)
             | Kind::AddQueueServer(_)
@@ -104,6 +107,7 @@ impl Requester<'_> {
             | Kind::Retire(_)
             | Kind::SetAdministrator(_)
             | Kind::NoteUse(_)
+            | Kind::Provider(_)
             | Kind::ChangeToken(_)
             | Kind::Mark(_)
             | Kind::Collect(_)

@@ -7,7 +7,7 @@
 //!   `y` [`burst`]; `q` [`backups`]; `ga` [`alerts`].
 //!   Kinds with two letters: `gm`, `gl` and `gt` [`mount`], `gs` [`shared`], `gx` [`schedule`], `gf` and `gb` [`folder`],
 //!   `gv` [`folder_move`], `gi` and `gn` [`hard_link`], `gu` [`link_use`], `gq` and `gc` [`quota`], `gp`, `gk` and `gg` [`user`],
-//!   `ap` [`placement`], `tf` [`far`].
+//!   `go`, `gr` and `ge` [`provider`], `ap` [`placement`], `tf` [`far`].
 //! - Upper-case kinds are local to the node, and part of neither digest nor snapshot. `A` [`state`]; all others belong to the chunk index.
 
 pub(super) mod alerts;
@@ -32,6 +32,7 @@ pub(super) mod noncurrent;
 pub(super) mod old;
 pub(super) mod operation;
 pub(super) mod placement;
+pub(super) mod provider;
 pub(super) mod quota;
 pub(super) mod retired;
 pub(super) mod schedule;

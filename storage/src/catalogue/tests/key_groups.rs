@@ -33,7 +33,7 @@ pub(super) fn read_clients(store: &Store) -> ClientKeys {
 
 fn change(step: GroupStep, name: &str, members: &[&str]) -> Kind {
     let members = members.iter().map(|member| (*member).to_owned()).collect();
-    Kind::ChangeGroup(v1::ChangeGroup { name: name.into(), step: step.into(), members })
+    Kind::ChangeGroup(v1::ChangeGroup { name: name.into(), step: step.into(), members, claim: String::new() })
 }
 
 fn add_member(name: &str, group: &str) -> Kind {

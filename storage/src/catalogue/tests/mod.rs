@@ -16,6 +16,7 @@ mod logins;
 mod makers;
 mod model;
 mod passwords;
+mod provider;
 pub(crate) mod random;
 mod rules;
 mod subscriptions;

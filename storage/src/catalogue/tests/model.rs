@@ -147,6 +147,7 @@ impl Model {
             | Kind::ChangeGroup(_)
             | Kind::SetAdministrator(_)
             | Kind::NoteUse(_)
+            | Kind::Provider(_)
             | Kind::EndKey(_) => {
                 unreachable!("no random entry has these")
             }

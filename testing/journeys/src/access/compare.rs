@@ -75,7 +75,7 @@ fn check_successes(attempts: &[Attempt<'_>], place: &str, rows: &[&AccessRow]) -
             rows.iter().any(|row| row.road() == *road && row.source == *id && has_ability(row))
         });
         let explains = |row: &&AccessRow| {
-            let needs_credential = matches!(row.road(), Road::Grant | Road::Membership | Road::UserPolicy);
+            let needs_credential = is_granted(row) || row.road() == Road::UserPolicy;
             is_for(row, visitor)
                 && has_ability(row)
                 && contains(&row.place, name)
@@ -92,12 +92,27 @@ fn check_successes(attempts: &[Attempt<'_>], place: &str, rows: &[&AccessRow]) -
     Ok(())
 }
 
+/// Whether a row gives a key rights now.
+fn is_granted(row: &AccessRow) -> bool {
+    matches!(row.road(), Road::Grant | Road::Membership | Road::MappedMembership | Road::Administrator)
+        && !row.is_suspended
+}
+
+/// Returns the visitors that can do anything at all.
+pub(super) fn list_successful(office: &Office) -> Result<Vec<&Visitor>> {
+    let attempts = office.machine.waiter.wait(try_everything(office, None))?;
+    let has_success =
+        |visitor: &&Visitor| attempts.iter().any(|it| it.has_succeeded && std::ptr::eq(it.visitor, *visitor));
+    Ok(office.visitors.iter().filter(has_success).collect())
+}
+
 /// Whether a row lets this visitor in.
 fn is_for(row: &AccessRow, visitor: &Visitor) -> bool {
     let uses_s3 = matches!(visitor.interface, Interface::S3(_));
     match row.road() {
         Road::Token => matches!(visitor.credential, Some((Road::Token, _))),
         Road::Machines => false,
+        _ if row.is_suspended => false,
         road if is_credential(road) => false,
         Road::AuthenticatedAcl => uses_s3 && !visitor.who.is_empty(),
         Road::BucketPolicy if !uses_s3 => false,
@@ -114,13 +129,13 @@ fn check_credentials(attempts: &[Attempt<'_>], rows: &[&AccessRow]) -> Result<()
         let Attempt { visitor, name, .. } = attempt;
         let Some((road, id)) = &visitor.credential else { continue };
         let is_listed = rows.iter().any(|row| row.road() == *road && row.source == *id);
-        let is_granted = rows.iter().any(|row| {
-            matches!(row.road(), Road::Grant | Road::Membership)
+        let has_grant = rows.iter().any(|row| {
+            is_granted(row)
                 && row.who == visitor.who
                 && row.may().any(|may| may == Ability::Read)
                 && contains(&row.place, name)
         });
-        if is_listed && is_granted && !matches!(visitor.interface, Interface::S3(_)) {
+        if is_listed && has_grant && !matches!(visitor.interface, Interface::S3(_)) {
             bail!("{} cannot read {name} by {road:?}", visitor.who);
         }
     }

@@ -4,6 +4,7 @@
 //! # Layout
 //! - [`office`]: the machine and its people; [`changes`]: what opens roads; [`remedies`]: what closes them
 //! - [`visitor`]: a credential at an interface; [`compare`]: their successes beside the report
+//! - [`leaver`]: a written-out journey, in which the provider disables a person
 //!
 //! # Invariants
 //! - No attempt follows from the report. A success is judged by the content that was read, or by what the token finds afterwards.
@@ -11,6 +12,7 @@
 
 mod changes;
 mod compare;
+mod leaver;
 mod office;
 mod remedies;
 mod visitor;
@@ -23,6 +25,7 @@ use gossamer_actions::access::Remedy;
 use gossamer_proto::v1::{AccessRow, Road};
 
 use self::changes::Change;
+pub(crate) use self::leaver::take_leaver_journey;
 use self::office::{DOCS, Office};
 use crate::dice::{Dice, HOME};
 
@@ -38,8 +41,8 @@ fn is_visited(road: Road) -> bool {
         | HardLink => true,
         // These lead to a session or a link, and hashing their passwords would take most of the time.
         Password | Invitation | GuardedLink => false,
-        // It would explain every success of its holder, and so hide the other roads.
-        Administrator => false,
+        // The journey in `leaver` takes these. An administrator would explain every success of its key, and so hide the other roads.
+        Administrator | MappedMembership | ProviderAccount | ProviderClaim => false,
         // No client makes these requests, or they need another machine.
         Unspecified | NoToken | Machines | OpenRelay | OpenTopics | Lifecycle | Hook | Mirror | Backup => {
             false

@@ -202,7 +202,7 @@ fn add_login(
 }
 
 /// Returns when the queue server knows the key.
-fn connect(machine: &Machine, key: Token) -> Result<Client> {
+pub(super) fn connect(machine: &Machine, key: Token) -> Result<Client> {
     let client = machine.connect(key)?;
     machine.waiter.poll("a new key", async || client.keys().await.ok())?;
     Ok(client)

@@ -19,6 +19,7 @@ pub(super) fn apply(remedy: Remedy<'_>, office: &mut Office) -> Result<()> {
             waiter.wait(Groups(client).change(GroupStep::Leave, group, &[key.to_owned()]))
         }
         Remedy::RemoveAdministrator(key) => waiter.wait(Administrators(client).remove(key)),
+        Remedy::Unmap(group) => waiter.wait(Groups(client).change(GroupStep::Map, group, &[])),
         Remedy::EndKey(key) | Remedy::EndLink(key) => waiter.wait(client.end_key(key)),
         Remedy::EndChild { key, id } => waiter.wait(client.end_children(key, &[id.parse()?])),
         Remedy::DisableUser(id) => {

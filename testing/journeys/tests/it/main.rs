@@ -26,6 +26,11 @@ fn hidden_roads_are_found() {
 }
 
 #[test]
+fn a_disabled_person_loses_everything() {
+    run(&["leaver"]);
+}
+
+#[test]
 fn kept_journeys_pass() {
     run(&["kept"]);
 }

@@ -1,0 +1,128 @@
+//! A person with every kind of credential signs in at a provider, which later disables her. Another becomes an administrator.
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use gossamer_actions::access::Remedy;
+use gossamer_client::Token;
+use gossamer_client::administrators::Administrators;
+use gossamer_client::groups::Groups;
+use gossamer_client::logins::{SignInMethod, id_of};
+use gossamer_client::provider::Provider;
+use gossamer_mock_provider::{CLIENT_ID, CLIENT_SECRET, MockProvider};
+use gossamer_proto::rights::Rights;
+use gossamer_proto::v1::{self, GroupStep, Road};
+use gossamer_world::random::Kernel;
+
+use super::changes::Change;
+use super::office::{CAMERA, DOCS, GROUPS, Office, PEOPLE, connect};
+use super::visitor::{Interface, Visitor};
+use super::{compare, remedies};
+use crate::dice::HOME;
+
+const LEAVER: &str = PEOPLE[0];
+/// For how long a gateway may go on as before, with room for a busy machine.
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(20);
+
+pub(crate) fn take_leaver_journey() -> Result<()> {
+    let mut office = Office::found()?;
+    let waiter = office.machine.waiter.clone();
+    let client = office.machine.client.clone();
+    let provider = waiter.wait(MockProvider::start())?;
+    provider.state().accounts.insert(LEAVER, vec!["staff"]);
+    waiter.wait(Provider(&client).set(v1::Provider {
+        issuer: provider.issuer(),
+        client_id: CLIENT_ID.to_owned(),
+        client_secret: CLIENT_SECRET.to_owned(),
+        page_url: format!("http://{}/", office.machine.page),
+        groups_claim: "groups".to_owned(),
+        scopes: Vec::new(),
+        confirm_every_ms: 1000,
+    }))?;
+    waiter.wait(Groups(&client).change_with_claim(GroupStep::Map, GROUPS[0], &[], "staff"))?;
+    Change::Grant { holder: GROUPS[0], scope: HOME, rights: Rights::READ | Rights::WRITE }
+        .apply(&mut office)?;
+    // It lets in whoever can sign a request, even without rights.
+    Change::Acl { name: HOME, acl: "authenticated-read" }.apply(&mut office)?;
+
+    let invitation = office.machine.token.for_client(LEAVER, &Kernel)?;
+    waiter.wait(client.invite_again(&invitation, SignInMethod::Provider))?;
+    sign_in(&mut office, &provider, invitation.to_string())?;
+    end_own_secret(&mut office, LEAVER);
+    Change::Link { maker: Some(0), scope: DOCS, limit: None }.apply(&mut office)?;
+    // A browser, an S3 key, SMB, WebDAV, a paired folder, a link, and the camera at two interfaces.
+    wait_for_successes(&office, 8)?;
+    compare::check(&office, None)?;
+
+    provider.state().accounts.clear();
+    wait_for_successes(&office, 0)?;
+    let rows = office.report(HOME)?;
+    ensure!(
+        rows.iter().filter(|row| row.who == LEAVER || row.who == CAMERA).all(|row| row.is_suspended),
+        "{rows:#?}"
+    );
+    provider.state().accounts.insert(LEAVER, vec!["staff"]);
+    sign_in(&mut office, &provider, String::new())?;
+    ensure!(count_successes(&office)? == 0, "something works before the review");
+    waiter.wait(Provider(&office.people[0].1).resume(LEAVER))?;
+    wait_for_successes(&office, 8)?;
+
+    waiter.wait(Administrators(&client).add(PEOPLE[1]))?;
+    end_own_secret(&mut office, PEOPLE[1]);
+    compare::check(&office, None)?;
+    for road in [Road::Administrator, Road::ProviderClaim] {
+        let rows = office.report(HOME)?;
+        let remedy = rows.iter().find(|row| row.road() == road).and_then(Remedy::of);
+        remedies::apply(remedy.with_context(|| format!("no row for {road:?}"))?, &mut office)?;
+    }
+    let rows = office.report(HOME)?;
+    ensure!(rows.iter().all(|row| !PEOPLE.contains(&row.who.as_str())), "{rows:#?}");
+    compare::check(&office, None).map(drop)
+}
+
+fn sign_in(office: &mut Office, provider: &MockProvider, invitation: String) -> Result<()> {
+    let machine = &office.machine;
+    let random = "0".repeat(64);
+    let begin = v1::BeginSignIn {
+        state: random.clone(),
+        nonce: random.clone(),
+        verifier: random.clone(),
+        is_fresh: false,
+    };
+    let (code, _) =
+        provider.sign_in(&machine.waiter.wait(Provider(&machine.client).begin_sign_in(begin))?, LEAVER);
+    let finish =
+        v1::FinishSignIn { code, nonce: random.clone(), verifier: random, device: String::new(), invitation };
+    let session: Token = machine.waiter.wait(Provider(&machine.client).finish_sign_in(finish))?.parse()?;
+    let client = connect(machine, session.clone())?;
+    let browser = Interface::sign_in(machine, &session)?;
+    office.add_visitor(LEAVER, Some((Road::Session, &id_of(&session).to_string())), browser);
+    office.people[0] = (session, client);
+    Ok(())
+}
+
+/// From now on, no row explains a success with the secret with which this key was made.
+fn end_own_secret(office: &mut Office, name: &str) {
+    for visitor in office.visitors.iter_mut().filter(|visitor| visitor.who == name) {
+        visitor.credential.get_or_insert_with(|| (Road::Unspecified, String::new()));
+    }
+}
+
+/// Counts the credentials of the leaver, and of what she has made, that can do anything.
+fn count_successes(office: &Office) -> Result<usize> {
+    let is_hers = |visitor: &&Visitor| {
+        visitor.who == LEAVER || visitor.who == CAMERA || matches!(visitor.interface, Interface::Link { .. })
+    };
+    Ok(compare::list_successful(office)?.into_iter().filter(is_hers).count())
+}
+
+fn wait_for_successes(office: &Office, expected: usize) -> Result<()> {
+    let begun = Instant::now();
+    loop {
+        let count = count_successes(office)?;
+        if count == expected {
+            return Ok(());
+        }
+        ensure!(begun.elapsed() < SETTLE_TIMEOUT, "{count} of her credentials work, not {expected}");
+    }
+}
