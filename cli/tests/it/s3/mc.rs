@@ -83,7 +83,7 @@ fn init_job() {
 #[test]
 fn groups_of_users() {
     let Some(hosts) = Hosts::on_loopback(1) else { return };
-    let token = hosts.found("h1", "lab");
+    let token = hosts.found_with("h1", &["--cluster", "lab", "--s3"]);
     token.wait_level("h1", gossamer_proto::level::GROUPS);
     token.put("h1", "photos/a", 1, 100);
     let secret = token.add_key("h1", &["root", "--id", "root", "--own", "/"]).token;
