@@ -58,7 +58,7 @@ fn last_found_by(bug: KnownBug) -> u64 {
         KnownBug::AcknowledgedBeforeSync => 0,
         KnownBug::BarrierBeforeClaim => 36,
         KnownBug::SealedUnderAnotherMembership => 0,
-        KnownBug::CollectedUnderUncommitted => 11,
+        KnownBug::CollectedUnderUncommitted => 3,
         KnownBug::IdUsedTwice => 0,
         KnownBug::LateResultAccepted => 26,
         KnownBug::LeadsWithoutDisk => 0,
