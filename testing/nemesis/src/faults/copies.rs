@@ -19,7 +19,8 @@ const CHOICES: [Copies; 5] = [
 impl Injector<'_> {
     /// Gives the setting a random value, which it keeps until the next change.
     pub(super) fn change_copies(&mut self) -> anyhow::Result<Option<Undo>> {
-        if self.is_changing || self.is_cut || !self.down.is_empty() {
+        // Machines that start without broadcasts cannot find each other.
+        if self.is_changing || self.is_cut || self.is_muted || !self.down.is_empty() {
             return Ok(None);
         }
         let mut machines = self.cluster.first_nodes();
