@@ -82,8 +82,7 @@ impl ClientKeys {
             Some(Change::Accept(_)) if is_invited => Ok(()),
             Some(Change::AddS3(_) | Change::AddPassword(_)) if own.is_some() => Ok(()),
             Some(Change::End(end)) if own.is_some_and(|own| spares_invitation(own, &end.ids)) => Ok(()),
-            Some(Change::Invite(_) | Change::AddPassword(_)) if is_for_administrator => Err(Missing::Token),
-            Some(Change::Invite(_) | Change::AddPassword(_) | Change::End(_)) => {
+            Some(Change::Invite(_) | Change::AddPassword(_) | Change::End(_)) if !is_for_administrator => {
                 self.check(by, Rights::OWN, EVERYTHING)
             }
             // In particular, only machines are trusted to have checked a password.

@@ -128,6 +128,11 @@ fn administrators_work_without_the_token() {
     for line in ["admin add anna", "invite anna --reset", "backup ls"] {
         as_anna(line).fails(6, "requires the token");
     }
+    let owner = token.add_key("h1", &["owner", "--own", "/"]);
+    for line in ["key end anna --yes", "session end anna"] {
+        run(&owner, line).fails(6, "requires the token");
+    }
+    run(&token, "key end owner").ok();
     let changes = run(&token, "audit --json").ok().json();
     assert!(changes.iter().any(|row| row["by"] == "anna" && row["object"] == "keep"), "{changes:?}");
     let revoked = run(&token, "key grant anna --revoke tax/").exit(4);

@@ -37,10 +37,10 @@ impl Requester<'_> {
                 .is_some_and(|link| link.is_made_by(by))
         };
         let owns_key = |name: &str| match clients.named(name) {
+            Some((_, key)) if key.record.is_administrator => Err(Missing::Token),
             // The refusal names no scope, because the requester may not know where else the key has rights.
             // Whoever ends a key ends its memberships, and those of a group are not the business of the owners of its folders.
             Some((_, key)) if key.is_group() || key.record.memberships.is_some() => owns(EVERYTHING),
-            Some((_, key)) if key.record.is_administrator => owns(EVERYTHING),
             Some((_, key)) if !key.grants.is_empty() => {
                 let owns_all = key.grants.keys().try_for_each(|scope| owns(scope));
                 owns_all.map_err(|_| Missing::Rights(Rights::OWN, EVERYTHING.to_owned()))

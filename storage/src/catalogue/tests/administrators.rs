@@ -29,6 +29,11 @@ fn add_password(key: u8) -> Kind {
     change_anna(Change::AddPassword(v1::AddPassword { child: Some(password), replaces: false }))
 }
 
+fn end_child(key: u8) -> Kind {
+    let ids = vec![child(ChildKind::Session, key).id().0];
+    change_anna(Change::End(v1::EndChildKeys { ids }))
+}
+
 fn set_voters() -> Kind {
     Kind::SetSetting(v1::SetSetting { key: "voters".into(), value: 5, ..Default::default() })
 }
@@ -55,6 +60,10 @@ fn only_the_token_makes_and_equips_administrators() {
         (owner, invite_anna(8), Applied::Denied),
         (owner, add_password(9), Applied::Denied),
         (keeper, end("anna"), Applied::Denied),
+        (owner, end("anna"), Applied::Denied),
+        (anna, end("anna"), Applied::Denied),
+        (owner, end_child(2), Applied::Denied),
+        (anna, end_child(2), Applied::Configured),
         (anna, invite_anna(8), Applied::Denied),
         (anna, appoint("anna", true), Applied::Denied),
         (anna, Kind::ChangeToken(v1::ChangeToken::default()), Applied::Denied),
