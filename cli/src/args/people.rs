@@ -208,7 +208,7 @@ pub(crate) enum AdminAction {
     Ls,
     /// Leave an administrator only the rights that were granted
     #[command(after_help = "Example:\n  gossamer admin rm anna\n\n\
-        Exit code 4 means that the person keeps rights that they gave themselves.")]
+        Exit code 4 means that the person keeps rights that they gave themselves, or has set up something that may still let somebody in.")]
     Rm {
         /// Name of the person
         #[arg(value_parser = parse_key_name)]

@@ -1,10 +1,12 @@
 //! `gossamer admin`: the people who manage the cluster without its token.
 
-use gossamer_actions::rights::Departure;
+use gossamer_actions::rights::{Departure, Remains, list_dependents};
 use gossamer_client::administrators::Administrators;
+use gossamer_client::{Client, KeyInfo, Kind};
 use serde_json::json;
 
 use super::group::check_departure;
+use super::left_behind::Report;
 use super::own_client;
 use crate::args::{AdminAction, Common};
 use crate::failure::Failure;
@@ -32,9 +34,27 @@ pub(super) async fn run(common: &Common, action: AdminAction) -> Result<(), Fail
             })
         }
         AdminAction::Rm { name } => {
+            let keys = client.keys().await?;
             Administrators(&client).remove(&name).await?;
             confirm(common, &describe(&name, false), &format!("{name} is no longer an administrator"))?;
-            check_departure(&client, &Departure::of_administrator(&name)).await
+            Box::pin(check_remains(&client, &name, &keys)).await
         }
     }
+}
+
+/// Fails if a former administrator keeps rights, or has set up something that still lets somebody in. `keys` are from before the removal.
+async fn check_remains(client: &Client, name: &str, keys: &[KeyInfo]) -> Result<(), Failure> {
+    // The keys that the person has made lose the rights with them.
+    let mut authors = list_dependents(keys, name);
+    authors.push(name.to_owned());
+    let remains = Remains::find(client, None, &authors, keys).await;
+    let is_closed = remains.is_closed();
+    Report::tell_remains(name, remains);
+    check_departure(client, &Departure::of_administrator(name)).await?;
+    if is_closed {
+        return Ok(());
+    }
+    let why =
+        format!("{name} is no longer an administrator, but what they have set up may still let somebody in");
+    Err(Failure::client(Kind::Condition, why))
 }

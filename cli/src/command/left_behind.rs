@@ -32,13 +32,17 @@ impl Report {
         }
     }
 
-    /// Prints what the key `ended` has left.
+    /// Prints what the key `ended` has left, or what it has set up as an administrator.
     pub(super) fn tell_remains(ended: &str, remains: Remains) {
         let mut report = Report::default();
         let given: Vec<Row> = remains.given.into_iter().map(Row::of).collect();
         report.add(
             &format!("{ended} has given rights to these keys and links, which stay:"),
             audit::lines(&given),
+        );
+        report.add(
+            &format!("{ended} has added these receivers of alerts, which stay until `gossamer alert rm` names them:"),
+            remains.alert_receivers,
         );
         let effects = describe_effects(remains.effects, remains.left_out);
         report.add(

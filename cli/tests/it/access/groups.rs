@@ -106,7 +106,7 @@ fn leaving_names_what_a_member_gave_itself() {
     run(&token, "group leave club ben").ok();
 }
 
-/// An administrator changes settings under her own name. When she is removed, what she gave herself is named.
+/// An administrator changes settings under her own name. When she is removed, what she gave herself and others is named.
 #[test]
 fn administrators_work_without_the_token() {
     let Some(hosts) = Hosts::on_loopback(2) else { return };
@@ -140,4 +140,10 @@ fn administrators_work_without_the_token() {
     assert!(list_rows(&token, "tax/").iter().any(|row| row["end"] == "gossamer admin rm anna"));
     run(&token, "admin rm anna").fails(4, "gossamer key grant anna --revoke photos/");
     assert_eq!(list_rows(&token, "tax/"), Vec::<Value>::new());
+
+    run(&token, "key grant anna --revoke photos/").ok();
+    run(&token, "admin add anna").ok();
+    as_anna("invite rob --read notes/").ok();
+    let removed = run(&token, "admin rm anna").exit(4);
+    assert!(removed.stderr.contains("invited rob"), "{removed:?}");
 }

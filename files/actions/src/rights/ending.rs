@@ -13,7 +13,7 @@ use gossamer_client::{Client, Effect, KeyInfo, Kind, LastingEffect};
 use gossamer_proto::group;
 use gossamer_proto::rights::{EVERYTHING, Rights};
 use gossamer_proto::v1::user_change::Kind as UserKind;
-use gossamer_proto::v1::{GroupStep, NotedChange, change_login::Change, command};
+use gossamer_proto::v1::{GroupStep, NotedChange, alert_change, change_login::Change, command};
 
 use crate::Error;
 
@@ -37,6 +37,8 @@ pub fn list_dependents(keys: &[KeyInfo], name: &str) -> Vec<String> {
 pub struct Remains {
     /// The changes by which they have given rights to keys that stay.
     pub given: Vec<NotedChange>,
+    /// The names of the receivers of alerts that they have added, and that stay.
+    pub alert_receivers: Vec<String>,
     /// The first of their public objects and buckets, policies and lifecycle rules.
     pub effects: Vec<LastingEffect>,
     /// The number of further ones.
@@ -57,6 +59,7 @@ impl Remains {
     /// Whether it is certain that none of it lets anybody in.
     pub fn is_closed(&self) -> bool {
         self.given.is_empty()
+            && self.alert_receivers.is_empty()
             && self.left_out == 0
             && self.failure.is_none()
             && self.effects.iter().all(|lasting| lasting.effect == Effect::LifecycleRules)
@@ -71,10 +74,11 @@ impl Remains {
             Effect::BucketPolicy => format!("{name} has a policy"),
             Effect::LifecycleRules => format!("{name} has lifecycle rules"),
         });
+        let receivers = self.alert_receivers.iter().map(|name| format!("the receiver {name} gets alerts"));
         let more = (self.left_out > 0).then(|| format!("and {} more", self.left_out));
         let failure =
             self.failure.iter().map(|failure| format!("the search is incomplete: {}", failure.message));
-        given.into_iter().chain(effects).chain(more).chain(failure).collect()
+        given.into_iter().chain(receivers).chain(effects).chain(more).chain(failure).collect()
     }
 
     async fn search(
@@ -101,6 +105,7 @@ impl Remains {
         };
         let is_given =
             |change: &NotedChange| ended.contains(&change.by) && find_receiver(change).is_some_and(stays);
+        self.alert_receivers = list_alert_receivers(changes.as_deref().unwrap_or_default(), ended);
         self.given = changes.into_iter().flatten().filter(is_given).collect();
 
         let holder = match own {
@@ -130,6 +135,26 @@ impl Remains {
         }
         gap.map_or(Ok(()), |why| Err(Error::new(Kind::Condition, why)))
     }
+}
+
+/// Returns the receivers of alerts that the `authors` have added, and that nobody has removed or replaced. `changes` are newest first.
+fn list_alert_receivers(changes: &[NotedChange], authors: &[String]) -> Vec<String> {
+    let mut seen = BTreeSet::new();
+    let mut names = Vec::new();
+    for change in changes {
+        let kind = change.command.as_ref().and_then(|command| command.kind.as_ref());
+        let Some(command::Kind::Alerts(alerts)) = kind else { continue };
+        let (name, is_added) = match &alerts.kind {
+            Some(alert_change::Kind::Add(added)) => (&added.name, true),
+            Some(alert_change::Kind::Remove(name)) => (name, false),
+            _ => continue,
+        };
+        let is_newest = seen.insert(name);
+        if is_newest && is_added && authors.contains(&change.by) {
+            names.push(name.clone());
+        }
+    }
+    names
 }
 
 /// `listed` has the groups of the key.
@@ -209,7 +234,29 @@ fn find_receiver(change: &NotedChange) -> Option<Receiver<'_>> {
 
 #[cfg(test)]
 mod tests {
+    use gossamer_proto::v1::{AlertChange, AlertReceiver, Command};
+
     use super::*;
+
+    #[test]
+    fn receivers_of_alerts_stay_until_they_are_removed() {
+        let note = |by: &str, kind| {
+            let kind = Some(command::Kind::Alerts(AlertChange { kind: Some(kind) }));
+            let command = Some(Command { operation: None, kind });
+            NotedChange { by: by.to_owned(), command, ..Default::default() }
+        };
+        let add = |name: &str| {
+            alert_change::Kind::Add(Box::new(AlertReceiver { name: name.to_owned(), ..Default::default() }))
+        };
+        let changes = [
+            note("ben", add("chat")),
+            note("ben", alert_change::Kind::Remove("mail".to_owned())),
+            note("anna", add("phone")),
+            note("anna", add("mail")),
+            note("anna", add("chat")),
+        ];
+        assert_eq!(list_alert_receivers(&changes, &["anna".to_owned()]), ["phone"]);
+    }
 
     #[test]
     fn changes_that_are_unreadable_or_dropped_leave_a_gap() {
