@@ -10,7 +10,8 @@ use crate::{AskError, Client};
 pub struct Administrators<'a>(pub &'a Client);
 
 impl Administrators<'_> {
-    /// Makes a person one. This ends the secret with which the person's key was made, and an open invitation.
+    /// Makes a person one. This ends the secret with which the person's key was made, an open invitation, and all passwords for
+    /// programs.
     pub async fn add(self, name: &str) -> Result<(), AskError> {
         self.set(SetAdministrator { name: name.to_owned(), is_administrator: true }).await
     }

@@ -197,7 +197,8 @@ pub(crate) struct Members {
 pub(crate) enum AdminAction {
     /// Make a person an administrator
     #[command(after_help = "Example:\n  gossamer admin add anna\n\n\
-        The person must have signed in once. If their account began as a key from `gossamer key add`, that key stops working.")]
+        The person must have signed in once. If their account began as a key from `gossamer key add`, that key stops working. \
+        So do their SMB and WebDAV passwords and the keys of their paired folders; they can create new ones.")]
     Add {
         /// Name of the person
         #[arg(value_parser = parse_key_name)]

@@ -2,12 +2,13 @@
 
 use gossamer_actions::rights::{Departure, Remains, list_dependents};
 use gossamer_client::administrators::Administrators;
+use gossamer_client::logins::Child;
 use gossamer_client::{Client, KeyInfo, Kind};
 use serde_json::json;
 
 use super::group::check_departure;
 use super::left_behind::Report;
-use super::own_client;
+use super::{own_client, session};
 use crate::args::{AdminAction, Common};
 use crate::failure::Failure;
 use crate::show::{self, confirm, tell};
@@ -18,8 +19,10 @@ pub(super) async fn run(common: &Common, action: AdminAction) -> Result<(), Fail
         |name: &str, is_administrator| json!({ "name": name, "is_administrator": is_administrator });
     match action {
         AdminAction::Add { name } => {
+            let before = client.children().await?;
             Administrators(&client).add(&name).await?;
             confirm(common, &describe(&name, true), &format!("{name} is an administrator"))?;
+            Box::pin(tell_ended(&client, &name, &before)).await?;
             if !common.quiet && !common.json {
                 tell!(
                     "This holds for all sessions and S3 keys of {name}: `gossamer session ls {name}` lists them"
@@ -40,6 +43,17 @@ pub(super) async fn run(common: &Common, action: AdminAction) -> Result<(), Fail
             Box::pin(check_remains(&client, &name, &keys)).await
         }
     }
+}
+
+/// Names the credentials that a new administrator has lost. `before` are those of all keys.
+async fn tell_ended(client: &Client, name: &str, before: &[Child]) -> Result<(), Failure> {
+    let after = client.children().await?;
+    let has_ended = |child: &&Child| child.name == name && after.iter().all(|kept| kept.id != child.id);
+    for child in before.iter().filter(has_ended) {
+        let what = format!("{} {} {}", session::noun(child.purpose), child.id, child.device);
+        tell!("Ended, because somebody else may have made it: {name}'s {}", what.trim_end());
+    }
+    Ok(())
 }
 
 /// Fails if a former administrator keeps rights, or has set up something that still lets somebody in. `keys` are from before the removal.

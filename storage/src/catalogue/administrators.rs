@@ -3,7 +3,8 @@
 //! # Invariants
 //! - Only the token makes an administrator, invites one, or gives one a password for programs. An administrator makes its own such passwords.
 //! - Only the token ends an administrator's key. Only the token and the administrator end its child keys.
-//! - An administrator has no maker, and its key has no secret of its own, which somebody else could have kept.
+//! - An administrator has no maker, and its key has no secret of its own, which somebody else could have kept. Nor does it keep
+//!   an invitation or a password for programs from before.
 //! - Neither a password for programs nor a key that an administrator has made is an administrator.
 
 use gossamer_records::v1;

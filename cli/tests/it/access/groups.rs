@@ -120,7 +120,9 @@ fn administrators_work_without_the_token() {
     let as_anna = |line: &str| hosts.run("h2", &["sh", "-c", &format!("gossamer {line}")]);
     as_anna("config set keep 9d").fails(6, "or an administrator");
 
-    run(&token, "admin add anna").ok();
+    run(&token, "connect smb anna").ok();
+    let added = run(&token, "admin add anna").ok();
+    assert!(added.stderr.contains("anna's SMB password"), "{added:?}");
     assert_eq!(run(&token, "admin ls").ok().text().trim(), "anna");
     for line in ["config set keep 9d", "alert ls", "key grant anna --own photos/"] {
         as_anna(line).ok();

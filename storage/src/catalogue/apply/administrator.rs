@@ -4,8 +4,9 @@ use gossamer_records::rights::MEMBER;
 use gossamer_records::v1::{self, ChildKind, command::Kind};
 
 use super::draft::Draft;
+use super::mount::session;
 use super::note::note;
-use super::{CommandContext, client_key};
+use super::{CommandContext, client_key, login};
 use crate::catalogue::administrators::Administrators;
 use crate::catalogue::applied::Applied;
 use crate::catalogue::client_keys::ClientKey;
@@ -22,8 +23,13 @@ pub(super) fn apply(
     if set.is_administrator && !key.record.is_administrator {
         client_key::end_own_secret(draft, &mut key)?;
         key.record.maker = MEMBER;
-        // Any owner of everything may have made it.
-        key.logins.children.retain(|child| child.kind() != ChildKind::Invitation);
+        // Any owner of everything may have made these, and a child key does not record who did.
+        let before = key.logins.clone();
+        key.logins
+            .children
+            .retain(|child| child.kind() != ChildKind::Invitation && child.protocol().is_none());
+        let ended = login::ended_passwords(&before, &key.logins, number);
+        session::end_all(draft, |session| ended.contains(&session.by))?;
     }
     key.record.is_administrator = set.is_administrator;
     client_key::store_with_logins(draft, number, key)?;

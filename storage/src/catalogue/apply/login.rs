@@ -56,7 +56,7 @@ pub(super) fn apply(
 }
 
 /// Returns the requester numbers of the passwords that were ended or replaced.
-fn ended_passwords(before: &v1::Logins, after: &v1::Logins, parent: u64) -> Vec<u64> {
+pub(super) fn ended_passwords(before: &v1::Logins, after: &v1::Logins, parent: u64) -> Vec<u64> {
     let passwords = before.children.iter().filter(|child| child.protocol().is_some());
     let ended = passwords.filter(|child| !after.children.contains(child));
     ended.map(|child| child.requester(parent)).collect()

@@ -52,6 +52,7 @@ fn only_the_token_makes_and_equips_administrators() {
         (anna, set_voters(), Applied::Denied),
         (forged, set_voters(), Applied::Denied),
         (owner, invite_anna(7), Applied::Configured),
+        (owner, add_password(6), Applied::Configured),
         (owner, appoint("anna", true), Applied::Denied),
         (MEMBER, appoint("owner", true), Applied::Invalid),
         (MEMBER, appoint("anna", false), Applied::Invalid),
@@ -78,6 +79,7 @@ fn only_the_token_makes_and_equips_administrators() {
     let clients = read_clients(&store);
     assert!(!clients.has_public_key(&[7; 32]), "the owner's invitation has ended");
     assert!(!clients.has_public_key(&[b'a'; 32]), "and so has the secret with which the key was made");
+    assert!(!clients.has_public_key(&[6; 32]), "and the password that the owner has made");
     assert_eq!(Reasons(&clients).list(anna, "tax/")[0].origin, Origin::Administrator);
     assert_eq!(clients.list_rights(anna)[EVERYTHING], Rights::OWN);
 
