@@ -146,6 +146,10 @@ fn administrators_work_without_the_token() {
     run(&token, "key grant anna --revoke photos/").ok();
     run(&token, "admin add anna").ok();
     as_anna("invite rob --read notes/").ok();
+    token.put("h1", "plans/a", 1, 100);
+    as_anna("link plans/").ok();
     let removed = run(&token, "admin rm anna").exit(4);
     assert!(removed.stderr.contains("invited rob"), "{removed:?}");
+    let rows = list_rows(&token, "plans/");
+    assert!(rows.iter().any(|row| row["if"] == "its maker regains the rights"), "{rows:?}");
 }

@@ -10,6 +10,7 @@ use super::{Page, Question, SurveyError, credentials, list_abilities, make_row};
 use crate::read::users::collect_policies;
 use crate::storage::catalogue::client_keys::ClientKey;
 use crate::storage::catalogue::links::GuardedLink;
+use crate::storage::catalogue::makers::Makers;
 use crate::storage::catalogue::provider::BoundPeople;
 use crate::storage::catalogue::reasons::{Origin, Reason, Reasons};
 
@@ -74,6 +75,7 @@ pub(super) fn list_rights(
     };
     if key.is_link() {
         rows.extend(list_special_grants(question, number, key));
+        rows.extend(list_withheld_grants(question, number, key));
     }
     for row in &mut rows {
         row.until_ms = key.record.until_ms;
@@ -129,6 +131,26 @@ fn list_special_grants(question: Question<'_>, number: u64, key: &ClientKey) -> 
     for file in key.asleep.keys().filter(|name| !is_folder(name) && rights::contains(question.place, name)) {
         let row = describe_grant(question, key, &list_abilities(Rights::READ), file, file);
         rows.push(AccessRow { is_uncertain: true, ..row });
+    }
+    rows
+}
+
+/// Returns what a link will allow again when its maker regains the rights.
+fn list_withheld_grants(question: Question<'_>, number: u64, key: &ClientKey) -> Vec<AccessRow> {
+    let clients = &question.access.clients;
+    let guarded = GuardedLink::find(clients, number);
+    let is_suspended = guarded.is_some_and(GuardedLink::is_suspended);
+    let takes_uploads = guarded.is_some_and(GuardedLink::takes_uploads);
+    let mut rows = Vec::new();
+    for (scope, granted) in key.grants.iter().filter(|(scope, _)| !key.asleep.contains_key(*scope)) {
+        let Some(place) = rights::intersect(scope, question.place) else { continue };
+        // Uploads do not go into subfolders.
+        let is_reached = !takes_uploads || !place[scope.len()..].contains('/');
+        if is_reached && (is_suspended || Makers(clients).withholds(key, place, *granted)) {
+            let may = if takes_uploads { vec![Ability::Write] } else { list_abilities(*granted) };
+            let row = describe_grant(question, key, &may, scope, place);
+            rows.push(AccessRow { is_uncertain: true, ..row });
+        }
     }
     rows
 }

@@ -1,6 +1,7 @@
 //! The words for one road.
 
 use gossamer_client::json;
+use gossamer_proto::name::is_folder;
 use gossamer_proto::rights::{GUESTS_NAME, topics_of};
 use gossamer_proto::v1::{Ability, AccessRow, Road};
 use serde::Serialize;
@@ -139,7 +140,9 @@ fn explain(row: &AccessRow) -> String {
 fn name_condition(row: &AccessRow) -> &'static str {
     match row.road() {
         _ if row.is_suspended => "the provider lets the suspended person in again",
-        Road::Link | Road::GuardedLink => "its file returns",
+        Road::Link | Road::GuardedLink if row.detail.is_empty() => "its file returns",
+        Road::Link | Road::GuardedLink if is_folder(&row.source) => "its maker regains the rights",
+        Road::Link | Road::GuardedLink => "its file is there, and its maker has the rights",
         Road::OpenRelay => "the relay runs",
         Road::Lifecycle => "a rule matches",
         Road::HardLink => "they may read that name",
