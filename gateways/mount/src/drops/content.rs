@@ -48,6 +48,10 @@ pub(crate) struct DropContent<'a> {
 impl<'a> DropContent<'a> {
     pub(crate) async fn write(self, handle: HandleId, position: Position, data: Bytes) -> Result<()> {
         let _turn = self.fs.turn(self.id).await?;
+        self.write_spool(handle, position, data).await.inspect_err(|errno| self.note_failure(*errno))
+    }
+
+    async fn write_spool(self, handle: HandleId, position: Position, data: Bytes) -> Result<()> {
         let size = self.read_size()?;
         let offset = if let Position::At(offset) = position { offset } else { size };
         let end = size.max(offset.saturating_add(data.len() as u64));
@@ -113,6 +117,10 @@ impl<'a> DropContent<'a> {
     /// Stores what has changed. If that fails and nobody can try again, the file loses its name, so that it does not look delivered.
     pub(crate) async fn flush(self) -> Result<()> {
         let _turn = self.fs.turn(self.id).await?;
+        let failure = self.fs.state().drops.files.get(&self.id).and_then(|file| file.failure);
+        if let Some(errno) = failure {
+            return self.discard().await.and(Err(errno));
+        }
         let former = match self.fs.state().drops.files.get(&self.id) {
             Some(file) if file.is_changed && !file.is_removed => file.uploaded.clone(),
             _ => return Ok(()),
@@ -134,7 +142,35 @@ impl<'a> DropContent<'a> {
         stored.map(drop)
     }
 
+    /// Removes what was stored of an incomplete file. It keeps its name while it is open.
+    async fn discard(self) -> Result<()> {
+        let uploaded = {
+            let mut state = self.fs.state();
+            let is_closed = state.node(self.id)?.writers == 0;
+            let file = state.drops.use_file(self.id)?;
+            file.is_removed |= is_closed;
+            file.uploaded.clone()
+        };
+        let Some(uploaded) = uploaded else { return Ok(()) };
+        uploaded.remove(self.fs).await?;
+        self.fs.state().drops.use_file(self.id)?.uploaded = None;
+        Ok(())
+    }
+
+    fn note_failure(self, errno: Errno) {
+        let mut state = self.fs.state();
+        if let Ok(file) = state.drops.use_file(self.id) {
+            file.failure = Some(errno);
+        }
+    }
+
+    fn check_complete(self) -> Result<()> {
+        let failure = self.fs.state().drops.use_file(self.id)?.failure;
+        failure.map_or(Ok(()), Err)
+    }
+
     pub(super) fn prepare_upload(self) -> Result<Upload<'a>> {
+        self.check_complete()?;
         let size = self.read_size()?;
         let spool = self.fs.state().drops.use_file(self.id)?.spool.clone();
         Ok(Upload { fs: self.fs, spool, size })
@@ -142,10 +178,18 @@ impl<'a> DropContent<'a> {
 
     /// A device that always uses one name empties its last scan to write the next. So what is written from then on is another file.
     async fn resize(self, size: u64) -> Result<()> {
-        if size == self.read_size()? {
+        let former = self.read_size()?;
+        if size == former {
             return Ok(());
         }
-        let spool = self.begin_change(size).await?;
+        let begun = self.begin_change(size).await;
+        // Windows sets the size before it writes, and gives up if that fails.
+        if let Err(errno) = &begun
+            && size > former
+        {
+            self.note_failure(*errno);
+        }
+        let spool = begun?;
         spool.resize(size).await.map_err(|error| self.refuse_spool(&error))?;
         if size == 0 {
             let mut state = self.fs.state();
@@ -158,6 +202,7 @@ impl<'a> DropContent<'a> {
 
     /// Fails unless the file may be changed, and is likely to fit with this size.
     async fn begin_change(self, size: u64) -> Result<Spool> {
+        self.check_complete()?;
         let path = self.fs.path_of(self.id);
         let growth = size.saturating_sub(self.read_size()?);
         let room = if growth > 0 { Some(SpaceMonitor(self.fs).read(self.id).await?.space) } else { None };

@@ -8,6 +8,7 @@
 //! # Invariants
 //! - Only a version that this mount has stored is replaced or removed, and no call fails because of another file.
 //! - A file that is emptied, or over which another is renamed, stays in the store.
+//! - After a failed write, the next flush fails, and removes what was stored of the file.
 //! - Content is read only by the process that has written all of it.
 //!
 //! # What it does not guarantee
@@ -54,6 +55,8 @@ struct DroppedFile {
     /// What the store has of it, perhaps under another name.
     uploaded: Option<Uploaded>,
     is_changed: bool,
+    /// Why a write has failed. The file lacks a part then, so it is neither changed nor stored again.
+    failure: Option<Errno>,
     /// Whether it has lost its path, and so is never stored again.
     is_removed: bool,
     /// Whether nothing has been written since it was empty.

@@ -93,6 +93,7 @@ impl DropNames<'_> {
             spool,
             uploaded: None,
             is_changed: true,
+            failure: None,
             is_removed: false,
             is_blank: true,
             author: Author::Unknown,

@@ -248,12 +248,17 @@ def beside_other_rights() -> None:
 
 def refusals() -> None:
     scanner = Client("scanner")
+    scanner.write("inbox/long", b"first page")
     gossamer("quota", "set", "office/", "--size", "1MiB")
     wait(lambda: "1024 blocks of size 1024" in smb("scanner", "ls"))
     Path("film").write_bytes(os.urandom(2 << 20))
-    assert "cli_push returned NT_STATUS_DISK_FULL" in smb("scanner", "put film inbox/film; rm inbox/film")
+    assert "cli_push returned NT_STATUS_DISK_FULL" in smb("scanner", "put film inbox/film")
+    wait(lambda: "film" not in list_names("scanner", "inbox"))
+    file = scanner.open("inbox/long")
+    assert is_refused(scanner.connection.writeFile, scanner.tree, file, b"last page", 2 << 20)
+    assert is_refused(scanner.connection.closeFile, scanner.tree, file)
     gossamer("quota", "rm", "office/")
-    take_scans()
+    assert take_scans() == [] and "long" not in list_names("scanner", "inbox")
 
     file = scanner.open("inbox/late", smb3.FILE_CREATE)
     scanner.connection.writeFile(scanner.tree, file, b"late")
