@@ -55,10 +55,12 @@ pub(super) async fn change(
         return config::section(&share).lines().try_for_each(show::line);
     }
     let ClusterAccess { queues, trust } = whereabouts::cluster(common).await?;
-    if trust.token().is_none_or(|token| token.client().is_some()) {
-        return Err(Failure::new(REFUSED, "only the cluster's token can change the shares of all machines"));
+    if trust.token().is_none() {
+        return Err(Failure::new(REFUSED, "the shares of all machines require a cluster with a token"));
     }
     let client = client_of(common, queues, trust)?;
+    // The cluster refuses this to whoever may not change settings, before a folder is created.
+    client.settings().await?;
     let before = client.shares().await?.shares;
     let other = before.get(&share.name).filter(|other| other.folder != share.folder);
     match (other, args.remove) {

@@ -118,13 +118,17 @@ fn administrators_work_without_the_token() {
     let login = format!("echo 'correct horse' | gossamer login {}", invitation["url"]);
     hosts.run("h2", &["sh", "-c", &login]).ok();
     let as_anna = |line: &str| hosts.run("h2", &["sh", "-c", &format!("gossamer {line}")]);
-    as_anna("config set keep 9d").fails(6, "or an administrator");
+    for line in ["config set keep 9d", "share tax/ --all-machines"] {
+        as_anna(line).fails(6, "or an administrator");
+    }
 
     run(&token, "connect smb anna").ok();
     let added = run(&token, "admin add anna").ok();
     assert!(added.stderr.contains("anna's SMB password"), "{added:?}");
     assert_eq!(run(&token, "admin ls").ok().text().trim(), "anna");
-    for line in ["config set keep 9d", "alert ls", "key grant anna --own photos/"] {
+    for line in
+        ["config set keep 9d", "share tax/ --all-machines", "alert ls", "key grant anna --own photos/"]
+    {
         as_anna(line).ok();
     }
     for line in ["admin add anna", "invite anna --reset", "backup ls"] {

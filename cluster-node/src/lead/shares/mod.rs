@@ -18,6 +18,7 @@ use tokio::time::Instant;
 
 use super::{Lead, mounts};
 use crate::steal::answer::{Answer, definite, unavailable};
+use crate::storage::catalogue::administrators::Administrators;
 pub(super) use roster::Rosters;
 
 /// Whether the setting has any share.
@@ -96,6 +97,9 @@ pub(super) async fn list(lead: &Lead, by: u64, term: u64) -> Answer {
     let text = lead.node.catalogue.text(TextSetting::Shares);
     let list = if by == MEMBER {
         v1::ShareList { shares: text, state: state.map(|state| add_closed_shares(lead, state)) }
+    } else if Administrators(&access.clients).check(by).is_ok() {
+        // A change of the shares names the exact text that it replaces.
+        v1::ShareList { shares: text, state: state.map(v1::SmbState::without_persons) }
     } else {
         let mut shares: Shares = text.parse().unwrap_or_default();
         let clients = &access.clients;
