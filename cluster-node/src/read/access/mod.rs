@@ -29,6 +29,7 @@ use prost::Message;
 use crate::context::NodeContext;
 use crate::steal::answer::{Answer, definite, unavailable};
 use crate::storage::catalogue::access::Access;
+use crate::storage::catalogue::client_keys::ClientKey;
 use crate::storage::kv::backend::BackendError;
 
 /// A page ends at the first opportunity after this many bytes.
@@ -108,14 +109,19 @@ pub(super) fn answer(node: &NodeContext, by: u64, read: &v1::ReadAccess) -> Answ
         Ok(mut page) => {
             if let Some(number) = key {
                 let holder = access.clients.keys.get(&number).filter(|_| number != rights::GUESTS);
-                let signs_for_s3 = holder.is_some_and(|holder| !holder.is_link() && !holder.is_group());
-                let is_open_to_key = |row: &AccessRow| signs_for_s3 && row.road() == Road::AuthenticatedAcl;
+                let is_let_in = holder.is_some_and(|holder| gains_by_authenticated_acl(holder));
+                let is_open_to_key = |row: &AccessRow| is_let_in && row.road() == Road::AuthenticatedAcl;
                 page.rows.retain(|row| row.who == read.key || is_open_to_key(row));
             }
             Answer::Done(outcome::Kind::Access(page))
         }
         Err(error) => unavailable(error),
     }
+}
+
+/// Links and groups sign no requests. The policies of a user have to allow a request anyway, and then its own rows say so.
+fn gains_by_authenticated_acl(key: &ClientKey) -> bool {
+    !key.is_link() && !key.is_group() && !key.is_user()
 }
 
 fn read_page(question: Question<'_>, from: &AccessCursor) -> Result<AccessPage, SurveyError> {
@@ -154,4 +160,18 @@ fn list_abilities(rights: Rights) -> Vec<Ability> {
         (Ability::Manage, Rights::OWN),
     ];
     needs.into_iter().filter(|(_, needed)| rights.has(*needed)).map(|(ability, _)| ability).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_acl_gives_a_user_nothing_beyond_its_policies() {
+        let record = v1::AddKey { name: "s3-door".to_owned(), ..Default::default() };
+        let mut key = ClientKey { record, ..Default::default() };
+        assert!(gains_by_authenticated_acl(&key));
+        key.record.user = Some(Default::default());
+        assert!(!gains_by_authenticated_acl(&key));
+    }
 }
