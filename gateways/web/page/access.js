@@ -13,7 +13,7 @@ import { moment } from './format.js';
 /** @param {string} name a file or folder, or empty for everything */
 export async function showAccess(name) {
   const list = el('ul.lines.access', {}, el('li', {}, 'Reading …'));
-  const help = el('p.soft', {}, 'Each line is one way in. The command under it ends that way, but not the others.');
+  const help = el('p.soft', {}, 'Each line is one way in. The command under it ends that way, and may end others of the same holder.');
   open(`Who has access to ${name || 'everything'}`, [help, list], { wide: true });
   try {
     /** @type {{rows: Row[], left_out: string[]}} */
