@@ -21,7 +21,8 @@ impl Provider<'_> {
         }
     }
 
-    /// Sets it, if it answers. Unless issuer and client stay the same, all bound people are suspended. Requires the token.
+    /// Sets it, if it answers and does not refuse the client. Unless issuer and client stay the same, all bound people are suspended.
+    /// Requires the token.
     pub async fn set(self, provider: v1::Provider) -> Result<(), AskError> {
         self.change("set the provider", provider_change::Kind::Set(provider)).await
     }

@@ -41,6 +41,9 @@ pub enum Error {
     /// The provider's verdict on a code or refresh token.
     #[error("the provider refuses this sign-in: {0}")]
     Refused(String),
+    /// An answer that may be about the code or token, or about the client.
+    #[error("the provider refuses the request: {0}")]
+    BadRequest(String),
     #[error("the provider has answered with an error: {0}")]
     Failed(String),
     #[error("the provider's answer is not that of OpenID Connect: {0}")]
@@ -71,10 +74,9 @@ impl From<RequestTokenError<Error, StandardErrorResponse<CoreErrorResponseType>>
             RequestTokenError::Request(error) => error,
             // Its description is left out, because some providers repeat the token there.
             RequestTokenError::ServerResponse(answer) => match answer.error() {
-                // LemonLDAP::NG has the second for a refresh token that it has dropped.
-                CoreErrorResponseType::InvalidGrant | CoreErrorResponseType::InvalidRequest => {
-                    Error::Refused(answer.error().to_string())
-                }
+                CoreErrorResponseType::InvalidGrant => Error::Refused(answer.error().to_string()),
+                // LemonLDAP::NG has this for a refresh token that it has dropped.
+                CoreErrorResponseType::InvalidRequest => Error::BadRequest(answer.error().to_string()),
                 CoreErrorResponseType::InvalidClient | CoreErrorResponseType::UnauthorizedClient => {
                     Error::Client
                 }

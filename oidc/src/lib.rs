@@ -17,5 +17,5 @@ mod provider;
 mod transport;
 
 pub use error::Error;
-pub use provider::{Attempt, Identity, Prompt, Provider, Renewal, Settings};
+pub use provider::{Attempt, AuthMethod, Identity, Prompt, Provider, Renewal, Settings};
 pub use transport::{HttpRequest, HttpResponse, Transport, Unreachable};

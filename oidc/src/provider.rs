@@ -3,12 +3,14 @@
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
+use data_encoding::BASE64;
 use openidconnect::core::{
     CoreAuthDisplay, CoreAuthPrompt, CoreAuthenticationFlow, CoreClientAuthMethod, CoreErrorResponseType,
     CoreGenderClaim, CoreIdTokenVerifier, CoreJsonWebKey, CoreJweContentEncryptionAlgorithm,
     CoreJwsSigningAlgorithm, CoreProviderMetadata, CoreRevocableToken, CoreRevocationErrorResponse,
     CoreTokenIntrospectionResponse, CoreTokenType,
 };
+use openidconnect::http::HeaderValue;
 use openidconnect::{
     AuthType, AuthorizationCode, ClientId, ClientSecret, CsrfToken, EmptyExtraTokenFields, EndpointMaybeSet,
     EndpointNotSet, EndpointSet, IdTokenClaims, IdTokenFields, IssuerUrl, Nonce, NonceVerifier,
@@ -24,6 +26,8 @@ use crate::{Error, Transport};
 const MAX_SKEW: Duration = Duration::from_secs(5 * 60);
 /// The scope that asks for a refresh token.
 const OFFLINE_SCOPE: &str = "offline_access";
+/// Serves as a code that no provider has issued, and as its verifier.
+const UNKNOWN_CODE: &str = "gossamer-checks-its-client-id-and-secret-with-this";
 /// Whoever knows the client's secret could make a symmetric signature, and every machine's disk has that.
 const ALGORITHMS: [CoreJwsSigningAlgorithm; 9] = {
     use CoreJwsSigningAlgorithm::*;
@@ -80,12 +84,25 @@ pub struct Settings {
     pub client_id: String,
     /// Empty for a public client.
     pub client_secret: String,
+    /// How the secret is sent.
+    pub auth_method: AuthMethod,
     /// Where the provider sends browsers back.
     pub redirect_url: String,
     /// The name of the claim with a person's groups.
     pub groups_claim: String,
     /// Scopes to ask for beside the usual ones.
     pub scopes: Vec<String>,
+}
+
+/// How the client authenticates at the token endpoint.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AuthMethod {
+    /// `client_secret_basic`, for which id and secret are percent-encoded (RFC 6749, section 2.3.1).
+    Basic,
+    /// `client_secret_post`.
+    Post,
+    /// `client_secret_basic` for providers that do not decode it, such as Glewlwyd and LemonLDAP::NG.
+    UnencodedBasic,
 }
 
 /// The random values of one sign-in.
@@ -138,15 +155,12 @@ impl Provider {
     /// Reads the provider's discovery document and its keys.
     pub async fn discover(settings: Settings, transport: Arc<dyn Transport>) -> Result<Provider, Error> {
         let issuer = IssuerUrl::new(settings.issuer.clone()).map_err(Error::malformed)?;
-        let http = Http { transport, issuer: issuer.url().clone() };
+        let http = Http { transport, issuer: issuer.url().clone(), authorization: None };
         let metadata = CoreProviderMetadata::discover_async(issuer, &http).await?;
         http.check_url(metadata.authorization_endpoint().url())?;
         http.check_url(
             metadata.token_endpoint().ok_or_else(|| Error::malformed("it has no token endpoint"))?.url(),
         )?;
-        let methods = metadata.token_endpoint_auth_methods_supported();
-        let takes_basic =
-            methods.is_none_or(|methods| methods.contains(&CoreClientAuthMethod::ClientSecretBasic));
         let secret =
             Some(settings.client_secret.clone()).filter(|secret| !secret.is_empty()).map(ClientSecret::new);
         let client = Client::from_provider_metadata(
@@ -154,9 +168,24 @@ impl Provider {
             ClientId::new(settings.client_id.clone()),
             secret,
         )
-        .set_redirect_uri(RedirectUrl::new(settings.redirect_url.clone()).map_err(Error::malformed)?)
-        .set_auth_type(if takes_basic { AuthType::BasicAuth } else { AuthType::RequestBody });
-        Ok(Provider { settings, metadata, client, http })
+        .set_redirect_uri(RedirectUrl::new(settings.redirect_url.clone()).map_err(Error::malformed)?);
+        let method = settings.auth_method;
+        Provider { settings, metadata, client, http }.with_auth_method(method)
+    }
+
+    /// Returns the first method with which the provider does not refuse the client. A client may be registered for only one of them.
+    pub async fn find_auth_method(mut self) -> Result<AuthMethod, Error> {
+        for (tried, method) in self.list_auth_methods().into_iter().enumerate() {
+            self = self.with_auth_method(method)?;
+            match self.check_client().await {
+                Ok(()) => return Ok(method),
+                Err(Error::Client) => {}
+                // A provider may fail at an unknown code, and work otherwise.
+                Err(_) if tried == 0 => return Ok(method),
+                Err(error) => return Err(error),
+            }
+        }
+        Err(Error::Client)
     }
 
     /// Returns the URL at which a browser signs in. It comes back with `state`.
@@ -214,15 +243,62 @@ impl Provider {
     /// Asks whether the account of a refresh token may still sign in. [`Error::Refused`] says that it may not.
     pub async fn refresh(&self, token: &str, subject: &str, now_ms: u64) -> Result<Renewal, Error> {
         let token = RefreshToken::new(token.to_owned());
-        let tokens = self
-            .client
-            .exchange_refresh_token(&token)
-            .map_err(Error::malformed)?
-            .request_async(&self.http)
-            .await?;
+        let request = self.client.exchange_refresh_token(&token).map_err(Error::malformed)?;
+        let answer = request.request_async(&self.http).await.map_err(Error::from);
+        let tokens = match answer {
+            Err(Error::BadRequest(why)) => {
+                Box::pin(self.check_client()).await?;
+                return Err(Error::Refused(why));
+            }
+            answer => answer?,
+        };
         let groups =
             self.read_renewed_groups(&tokens, &SubjectIdentifier::new(subject.to_owned()), now_ms).await;
         Ok(Renewal { refresh_token: tokens.refresh_token().map(|token| token.secret().clone()), groups })
+    }
+
+    /// Sends a code that was never issued. Unless the provider fails or refuses the client, it has come as far as the code.
+    async fn check_client(&self) -> Result<(), Error> {
+        let code = AuthorizationCode::new(UNKNOWN_CODE.to_owned());
+        let request = self.client.exchange_code(code).map_err(Error::malformed)?;
+        let request = request.set_pkce_verifier(PkceCodeVerifier::new(UNKNOWN_CODE.to_owned()));
+        match request.request_async(&self.http).await.map_err(Error::from) {
+            Err(error @ (Error::Client | Error::Unreachable(_))) => Err(error),
+            _ => Ok(()),
+        }
+    }
+
+    /// The methods that are worth a try, the standard ones first.
+    fn list_auth_methods(&self) -> Vec<AuthMethod> {
+        let listed = self.metadata.token_endpoint_auth_methods_supported();
+        let secret = &self.settings.client_secret;
+        if secret.is_empty()
+            || listed.is_some_and(|all| !all.contains(&CoreClientAuthMethod::ClientSecretBasic))
+        {
+            return vec![AuthMethod::Post];
+        }
+        let mut methods = vec![AuthMethod::Basic];
+        if listed.is_some_and(|all| all.contains(&CoreClientAuthMethod::ClientSecretPost)) {
+            methods.push(AuthMethod::Post);
+        }
+        // A provider that decodes would call the request malformed, and so not refuse a wrong secret.
+        if !secret.contains('%') {
+            methods.push(AuthMethod::UnencodedBasic);
+        }
+        methods
+    }
+
+    fn with_auth_method(mut self, method: AuthMethod) -> Result<Provider, Error> {
+        let auth_type = if method == AuthMethod::Post { AuthType::RequestBody } else { AuthType::BasicAuth };
+        self.client = self.client.set_auth_type(auth_type);
+        self.http.authorization = None;
+        if method == AuthMethod::UnencodedBasic {
+            let credentials = format!("{}:{}", self.settings.client_id, self.settings.client_secret);
+            let header = format!("Basic {}", BASE64.encode(credentials.as_bytes()));
+            self.http.authorization =
+                Some(HeaderValue::from_bytes(header.as_bytes()).map_err(Error::malformed)?);
+        }
+        Ok(self)
     }
 
     async fn read_renewed_groups(

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use gossamer_world::network::BoxFuture;
 use openidconnect::AsyncHttpClient;
-use openidconnect::http::{Method, StatusCode};
+use openidconnect::http::header::AUTHORIZATION;
+use openidconnect::http::{HeaderValue, Method, StatusCode};
 use openidconnect::url::{Host, Url};
 pub use openidconnect::{HttpRequest, HttpResponse};
 
@@ -28,6 +29,8 @@ pub trait Transport: Send + Sync {
 pub(crate) struct Http {
     pub(crate) transport: Arc<dyn Transport>,
     pub(crate) issuer: Url,
+    /// Replaces the `Authorization` of requests for tokens.
+    pub(crate) authorization: Option<HeaderValue>,
 }
 
 impl Http {
@@ -40,19 +43,26 @@ impl Http {
         Err(Error::NotEncrypted(format!("{}://{}", url.scheme(), url.host_str().unwrap_or_default())))
     }
 
-    async fn send(&self, request: HttpRequest) -> Result<HttpResponse, Error> {
+    async fn send(&self, mut request: HttpRequest) -> Result<HttpResponse, Error> {
         let url = Url::parse(&request.uri().to_string()).map_err(Error::malformed)?;
         self.check_url(&url)?;
         let is_for_tokens = request.method() == Method::POST;
+        if is_for_tokens && let Some(authorization) = &self.authorization {
+            request.headers_mut().insert(AUTHORIZATION, authorization.clone());
+        }
         let response = self.transport.send(request).await?;
         let status = response.status();
         // Whatever the body of such an answer says, it is no verdict on a person.
         if status.is_server_error() || status.is_redirection() || status == StatusCode::TOO_MANY_REQUESTS {
             return Err(Unreachable(format!("{} answered {status}", url.authority())).into());
         }
-        // That is how Glewlwyd refuses a token.
+        // That is how Glewlwyd refuses both a refresh token and the client that sends it.
         if is_for_tokens && status == StatusCode::BAD_REQUEST && response.body().is_empty() {
-            return Err(Error::Refused(status.to_string()));
+            return Err(Error::BadRequest(status.to_string()));
+        }
+        let names_grant = || String::from_utf8_lossy(response.body()).contains("invalid_grant");
+        if is_for_tokens && status == StatusCode::UNAUTHORIZED && !names_grant() {
+            return Err(Error::Client);
         }
         Ok(response)
     }
@@ -98,7 +108,8 @@ mod tests {
             ("https://id.example", "http://127.0.0.1/token", false),
             ("https://id.example", "javascript:alert(1)", false),
         ] {
-            let http = Http { transport: Arc::new(Unused), issuer: issuer.parse().unwrap() };
+            let http =
+                Http { transport: Arc::new(Unused), issuer: issuer.parse().unwrap(), authorization: None };
             assert_eq!(http.check_url(&url.parse().unwrap()).is_ok(), is_allowed, "{issuer} {url}");
         }
     }

@@ -75,6 +75,7 @@ async fn set(common: &Common, given: SetProvider) -> Result<(), Failure> {
         groups_claim: given.groups_claim,
         scopes: given.scopes,
         confirm_every_ms: every_ms.unwrap_or(DEFAULT_CONFIRM_EVERY_MS),
+        ..v1::Provider::default()
     };
     Provider(&client).set(provider).await?;
     print(common, &client).await?;

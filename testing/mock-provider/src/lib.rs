@@ -30,6 +30,9 @@ pub const CLIENT_ID: &str = "files";
 /// The secret of that client.
 pub const CLIENT_SECRET: &str = "the-secret-of-the-client";
 
+/// The secret of that client while [`State::is_glewlwyd`] is set. Percent-encoding changes it.
+pub const BASE64_SECRET: &str = "the+secret/of+the+client=";
+
 /// What it gets wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
@@ -66,6 +69,10 @@ pub struct State {
     pub fault: Option<Fault>,
     /// How far its clock is ahead, in seconds.
     pub ahead_s: i64,
+    /// It answers a refresh token with an empty 400 whatever is wrong, and a code with 403. Its client has [`BASE64_SECRET`].
+    pub is_glewlwyd: bool,
+    /// Number of requests with a refresh token so far.
+    pub refreshes: u64,
     issuer: String,
     /// The codes and refresh tokens that have not been used.
     grants: BTreeMap<String, Grant>,
@@ -143,12 +150,17 @@ async fn answer(
         "/userinfo" => state.describe_account(authorization),
         _ => Err("not_found"),
     };
-    let (status, body) = answer.map_or_else(|error| (400, json!({ "error": error })), |body| (200, body));
-    Ok(Response::builder()
-        .status(status)
-        .header(CONTENT_TYPE, "application/json")
-        .body(body.to_string().into())
-        .unwrap())
+    let is_refresh = form.contains_key("refresh_token");
+    state.refreshes += u64::from(is_refresh);
+    let describe = |error: &str| json!({ "error": error }).to_string();
+    let (status, body) = match answer {
+        Ok(body) => (200, body.to_string()),
+        Err(error) if !state.is_glewlwyd => (400, describe(error)),
+        Err(_) if is_refresh => (400, String::new()),
+        Err("invalid_client") => (403, describe("unauthorized_client")),
+        Err(_) => (403, describe("invalid_code")),
+    };
+    Ok(Response::builder().status(status).header(CONTENT_TYPE, "application/json").body(body.into()).unwrap())
 }
 
 impl State {
@@ -179,7 +191,8 @@ impl State {
         authorization: &str,
         form: &BTreeMap<String, String>,
     ) -> Result<Value, &'static str> {
-        let expected = format!("Basic {}", BASE64.encode(format!("{CLIENT_ID}:{CLIENT_SECRET}").as_bytes()));
+        let client_secret = if self.is_glewlwyd { BASE64_SECRET } else { CLIENT_SECRET };
+        let expected = format!("Basic {}", BASE64.encode(format!("{CLIENT_ID}:{client_secret}").as_bytes()));
         if authorization != expected || self.fault == Some(Fault::Secret) {
             return Err("invalid_client");
         }

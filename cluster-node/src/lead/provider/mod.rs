@@ -13,7 +13,7 @@ mod transport;
 
 use std::time::Duration;
 
-use gossamer_oidc::{Error, Unreachable};
+use gossamer_oidc::{AuthMethod, Error, Unreachable};
 use gossamer_proto::input::public_url::PublicUrl;
 use gossamer_proto::level;
 use gossamer_proto::v1::provider_change::Kind;
@@ -59,14 +59,20 @@ pub(super) async fn change(
     }
 }
 
-/// Returns a provider as it is stored, if it answers.
+/// Returns a provider as it is stored, if it answers and does not refuse the client.
 async fn check(lead: &Lead, mut provider: v1::Provider) -> Result<v1::Provider, Box<Answer>> {
     let page = provider.page_url.parse::<PublicUrl>();
     provider.page_url = page
         .map_err(|error| definite(Code::Invalid, format!("the address of the web UI: {error}")))?
         .to_string();
     provider.check().map_err(|error| definite(Code::Invalid, error))?;
-    ask_briefly(&provider, lead.provider_senders.discover(&provider)).await?;
+    let asking = async { lead.provider_senders.discover(&provider).await?.find_auth_method().await };
+    let method = ask_briefly(&provider, Box::pin(asking)).await?;
+    provider.set_auth_method(match method {
+        AuthMethod::Basic => v1::ClientAuthMethod::Basic,
+        AuthMethod::Post => v1::ClientAuthMethod::Post,
+        AuthMethod::UnencodedBasic => v1::ClientAuthMethod::UnencodedBasic,
+    });
     Ok(provider)
 }
 

@@ -6,7 +6,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use gossamer_oidc::{Error, HttpRequest, HttpResponse, Provider, Settings, Transport, Unreachable};
+use gossamer_oidc::{
+    AuthMethod, Error, HttpRequest, HttpResponse, Provider, Settings, Transport, Unreachable,
+};
 use gossamer_proto::v1;
 use gossamer_world::network::BoxFuture;
 use http_body_util::Full;
@@ -48,6 +50,11 @@ impl Senders {
             issuer: stored.issuer.clone(),
             client_id: stored.client_id.clone(),
             client_secret: stored.client_secret.clone(),
+            auth_method: match stored.auth_method() {
+                v1::ClientAuthMethod::Basic => AuthMethod::Basic,
+                v1::ClientAuthMethod::Post => AuthMethod::Post,
+                v1::ClientAuthMethod::UnencodedBasic => AuthMethod::UnencodedBasic,
+            },
             redirect_url: stored.redirect_url(),
             groups_claim: stored.groups_claim.clone(),
             scopes: stored.scopes.clone(),

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use gossamer_client::groups::Groups;
 use gossamer_client::provider::Provider;
-use gossamer_mock_provider::{CLIENT_ID, CLIENT_SECRET, Fault, MockProvider};
+use gossamer_mock_provider::{BASE64_SECRET, CLIENT_ID, CLIENT_SECRET, Fault, MockProvider};
 use gossamer_proto::rights::Rights;
 use gossamer_proto::v1::{self, GroupStep};
 use serde_json::{Value, json};
@@ -52,6 +52,7 @@ impl Office {
             groups_claim: "groups".to_owned(),
             scopes: Vec::new(),
             confirm_every_ms: 1000,
+            ..v1::Provider::default()
         }
     }
 
@@ -80,6 +81,18 @@ impl Office {
         let cookie = answer.header("set-cookie").split(';').next().map(str::to_owned);
         let secret = answer.json()["secret"].as_str().unwrap().to_owned();
         Visitor { browser: Browser { at: self.cluster.pages[0], cookie }, secret }
+    }
+
+    /// Waits until the leader has acted on the next two answers to a refresh token.
+    async fn wait_for_refreshes(&self) {
+        let count = || self.provider.state().refreshes;
+        let awaited = count() + 3;
+        let waiting = async {
+            while count() < awaited {
+                sleep(Duration::from_millis(50)).await;
+            }
+        };
+        timeout(Duration::from_secs(60), waiting).await.expect("the refresh token is no longer sent");
     }
 
     fn pass_days(&self, days: u8) {
@@ -211,4 +224,24 @@ async fn unconfirmed_people_expire() {
     office.provider.state().fault = None;
     anna.wait_for_photos(200).await;
     assert_eq!(ben.list_photos().await, 401);
+}
+
+/// A provider that does not decode the secret, and has the same answer for a wrong one as for a revoked token.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_refused_secret_suspends_nobody() {
+    let office = Office::open().await;
+    office.provider.state().is_glewlwyd = true;
+    let provider = Provider(&office.cluster.client);
+    let error = provider.set(office.describe_provider()).await.unwrap_err();
+    assert!(error.to_string().contains("client id or its secret"), "{error}");
+    let corrected = v1::Provider { client_secret: BASE64_SECRET.to_owned(), ..office.describe_provider() };
+    provider.set(corrected).await.unwrap();
+    let anna = office.sign_in("anna", json!({})).await;
+
+    office.provider.state().fault = Some(Fault::Secret);
+    office.wait_for_refreshes().await;
+    assert_eq!(anna.list_photos().await, 200);
+    office.provider.state().fault = None;
+    office.provider.state().accounts.remove("anna");
+    anna.wait_for_photos(401).await;
 }

@@ -29,6 +29,7 @@ fn set(issuer: &str) -> Kind {
         groups_claim: "groups".into(),
         scopes: Vec::new(),
         confirm_every_ms: 1000,
+        ..v1::Provider::default()
     }))
 }
 

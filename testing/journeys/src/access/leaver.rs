@@ -38,6 +38,7 @@ pub(crate) fn take_leaver_journey() -> Result<()> {
         groups_claim: "groups".to_owned(),
         scopes: Vec::new(),
         confirm_every_ms: 1000,
+        ..v1::Provider::default()
     }))?;
     waiter.wait(Groups(&client).change_with_claim(GroupStep::Map, GROUPS[0], &[], "staff"))?;
     Change::Grant { holder: GROUPS[0], scope: HOME, rights: Rights::READ | Rights::WRITE }
