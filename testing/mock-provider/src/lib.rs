@@ -56,6 +56,8 @@ pub enum Fault {
     Secret,
     /// It issues no refresh tokens.
     NoRefreshToken,
+    /// It refuses the next refresh token, which stays valid.
+    OneRefusal,
     /// It closes every connection without an answer.
     Down,
 }
@@ -195,6 +197,10 @@ impl State {
         let expected = format!("Basic {}", BASE64.encode(format!("{CLIENT_ID}:{client_secret}").as_bytes()));
         if authorization != expected || self.fault == Some(Fault::Secret) {
             return Err("invalid_client");
+        }
+        if form.contains_key("refresh_token") && self.fault == Some(Fault::OneRefusal) {
+            self.fault = None;
+            return Err("invalid_grant");
         }
         let secret = form.get("code").or_else(|| form.get("refresh_token")).ok_or("invalid_request")?;
         let grant = self

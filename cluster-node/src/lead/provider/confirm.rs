@@ -3,10 +3,13 @@
 //! # Invariants
 //! - A refresh token is read after a read barrier, so a new leader does not send one that its predecessor has exchanged and replaced.
 //! - A person with a refresh token expires only after an attempt has failed. So a cluster that was off for a week asks first.
+//! - A refusal counts only if it is repeated, or the person has expired. Providers also refuse while their directory is down.
 //!
 //! # What it does not guarantee
 //! - If a provider replaces a token at each use, and the leader fails before the log has the new one, that person has to sign in again.
+//! - A new leader does not know of a first refusal, and so waits for a second one of its own.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,6 +20,7 @@ use gossamer_proto::provider::MAX_TOKEN_BYTES;
 use gossamer_proto::v1::provider_change::Kind;
 use gossamer_proto::v1::{self, Suspension};
 use gossamer_world::alerts::{About, Alert};
+use parking_lot::Mutex;
 
 use super::propose;
 use crate::lead::Lead;
@@ -30,6 +34,8 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_RETRY_PAUSE: Duration = Duration::from_secs(60);
 /// Number of people who are confirmed at a time.
 const PARALLEL_REQUESTS: usize = 4;
+/// The interval of confirmations, divided by this, is the pause after a first refusal. Both together stay below an hour.
+const REFUSAL_PAUSE_DIVISOR: u64 = 10;
 const ALERT_KEY: &str = "provider";
 /// Longer than a pause and a request that hangs. The alert of a former leader ends by itself.
 const ALERT_TIME: Duration = Duration::from_secs(150);
@@ -37,6 +43,7 @@ const ALERT_TIME: Duration = Duration::from_secs(150);
 /// Confirms people whenever this node leads.
 pub(in crate::lead) async fn run(lead: &Lead) {
     let mut changes = lead.node.catalogue.access_changes();
+    let refusals = FirstRefusals::default();
     loop {
         lead.pause(CHECK_INTERVAL).await;
         changes.mark_unchanged();
@@ -49,7 +56,7 @@ pub(in crate::lead) async fn run(lead: &Lead) {
             continue;
         };
         let Some(term) = lead.leading_term() else { continue };
-        match Box::pin(confirm_due(lead, &stored, term)).await {
+        match Box::pin(confirm_due(lead, &stored, &refusals, term)).await {
             Ok(()) => lead.node.world.alerts.clear(ALERT_KEY),
             Err(Failed) => {
                 tokio::time::sleep(MAX_RETRY_PAUSE.min(Duration::from_millis(stored.confirm_every_ms))).await
@@ -61,16 +68,25 @@ pub(in crate::lead) async fn run(lead: &Lead) {
 /// Somebody could not be confirmed, and is still due.
 struct Failed;
 
-async fn confirm_due(lead: &Lead, stored: &Arc<v1::Provider>, term: u64) -> Result<(), Failed> {
+/// When the provider has first refused a person, by their number and the serial of their binding.
+type FirstRefusals = Mutex<BTreeMap<(u64, u64), u64>>;
+
+async fn confirm_due(
+    lead: &Lead,
+    stored: &Arc<v1::Provider>,
+    refusals: &FirstRefusals,
+    term: u64,
+) -> Result<(), Failed> {
     let own_ms = lead.node.world.clock.unix_ms();
-    if list_due(lead, stored, lead.agreed_ms().unwrap_or(own_ms)).is_empty() {
+    if list_due(lead, stored, refusals, lead.agreed_ms().unwrap_or(own_ms)).is_empty() {
         return Ok(());
     }
-    let due = list_due(lead, stored, median_ms(lead, own_ms).await.ok_or(Failed)?);
+    let due = list_due(lead, stored, refusals, median_ms(lead, own_ms).await.ok_or(Failed)?);
     if due.is_empty() {
         return Ok(());
     }
-    let round = Round { lead, stored, provider: lead.provider_senders.discover(stored).await, term };
+    let round =
+        Round { lead, stored, refusals, provider: lead.provider_senders.discover(stored).await, term };
     let mut confirmations =
         stream::iter(due).map(|number| Box::pin(round.confirm(number))).buffer_unordered(PARALLEL_REQUESTS);
     let mut outcome = Ok(());
@@ -80,9 +96,17 @@ async fn confirm_due(lead: &Lead, stored: &Arc<v1::Provider>, term: u64) -> Resu
     outcome
 }
 
-fn list_due(lead: &Lead, stored: &v1::Provider, now_ms: u64) -> Vec<u64> {
+fn list_due(lead: &Lead, stored: &v1::Provider, refusals: &FirstRefusals, now_ms: u64) -> Vec<u64> {
     let Some(access) = lead.node.catalogue.access() else { return Vec::new() };
-    let is_due = |binding: &v1::Binding| {
+    let mut refusals = refusals.lock();
+    refusals.retain(|(number, serial), _| {
+        let binding = access.clients.keys.get(number).and_then(|key| key.record.binding.as_deref());
+        binding.is_some_and(|binding| binding.serial == *serial)
+    });
+    let is_due = |number: u64, binding: &v1::Binding| {
+        if let Some(refused_ms) = refusals.get(&(number, binding.serial)) {
+            return refused_ms.abs_diff(now_ms) >= stored.confirm_every_ms / REFUSAL_PAUSE_DIVISOR;
+        }
         // A time in the future comes from clocks that were wrong.
         let is_renewable =
             binding.has_refresh_token && binding.confirmed_ms.abs_diff(now_ms) >= stored.confirm_every_ms;
@@ -90,7 +114,7 @@ fn list_due(lead: &Lead, stored: &v1::Provider, now_ms: u64) -> Vec<u64> {
     };
     BoundPeople(&access.clients)
         .list()
-        .filter(|(_, _, binding)| is_due(binding))
+        .filter(|(number, _, binding)| is_due(*number, binding))
         .map(|(number, ..)| number)
         .collect()
 }
@@ -103,6 +127,7 @@ fn has_expired(binding: &v1::Binding, now_ms: u64) -> bool {
 struct Round<'a> {
     lead: &'a Lead,
     stored: &'a Arc<v1::Provider>,
+    refusals: &'a FirstRefusals,
     provider: Result<Provider, Error>,
     term: u64,
 }
@@ -128,7 +153,14 @@ impl Round<'_> {
             Err(error) => Err(error.clone()),
         };
         let Renewal { refresh_token, groups } = match renewal {
-            Err(Error::Refused(_)) => return self.store(suspend(Suspension::Refused), now_ms).await,
+            Err(Error::Refused(_)) => {
+                let is_repeated = self.refusals.lock().contains_key(&(number, binding.serial));
+                if is_repeated || has_expired(binding, now_ms) {
+                    return self.store(suspend(Suspension::Refused), now_ms).await;
+                }
+                self.refusals.lock().insert((number, binding.serial), now_ms);
+                return Ok(());
+            }
             Err(error) => Renewal { refresh_token: None, groups: Err(error) },
             Ok(renewal) => renewal,
         };

@@ -178,6 +178,10 @@ async fn people_follow_the_provider() {
     assert_eq!(anna.list_photos().await, 200);
     assert_eq!(anna.send("POST", "/api/connect/webdav", r#"{"device": "phone"}"#).await.status, 200);
 
+    office.provider.state().fault = Some(Fault::OneRefusal);
+    office.wait_for_refreshes().await;
+    assert_eq!(anna.list_photos().await, 200);
+
     office.provider.state().accounts.insert("anna", Vec::new());
     anna.wait_for_photos(403).await;
     office.provider.state().accounts.remove("anna");
