@@ -188,6 +188,11 @@ impl Provider {
         Err(Error::Client)
     }
 
+    /// Whether sign-ins ask for the scope `offline_access`.
+    pub fn asks_for_offline_access(&self) -> bool {
+        self.choose_scopes().contains(&OFFLINE_SCOPE)
+    }
+
     /// Returns the URL at which a browser signs in. It comes back with `state`.
     pub fn make_sign_in_url(
         &self,

@@ -40,7 +40,10 @@ struct Person<'a> {
 pub(super) async fn run(common: &Common, action: ProviderAction) -> Result<(), Failure> {
     match action {
         ProviderAction::Set(given) => set(common, *given).await,
-        ProviderAction::Show => print(common, &own_client(common).await?).await,
+        ProviderAction::Show => {
+            let client = own_client(common).await?;
+            print(common, &client, &read(&client).await?).await
+        }
         ProviderAction::Rm => {
             Provider(&own_client(common).await?).remove().await?;
             confirm(
@@ -78,7 +81,14 @@ async fn set(common: &Common, given: SetProvider) -> Result<(), Failure> {
         ..v1::Provider::default()
     };
     Provider(&client).set(provider).await?;
-    print(common, &client).await?;
+    let provider = read(&client).await?;
+    print(common, &client, &provider).await?;
+    if provider.lacks_offline_access {
+        tell!(
+            "The provider does not list the scope offline_access, so it is not requested. Without it, people may get no refresh token, or \
+             one that outlives their account. If the provider has that scope, add --scope offline_access"
+        );
+    }
     if !common.quiet && !common.json {
         tell!(
             "Register that redirect URL at the provider. To let its people in: gossamer group add staff --claim VALUE"
@@ -87,10 +97,13 @@ async fn set(common: &Common, given: SetProvider) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn print(common: &Common, client: &Client) -> Result<(), Failure> {
+async fn read(client: &Client) -> Result<v1::Provider, Failure> {
     let missing =
         || Failure::new(NOT_FOUND, "this cluster has no provider; `gossamer provider set` adds one");
-    let provider = Provider(client).read().await?.ok_or_else(missing)?;
+    Provider(client).read().await?.ok_or_else(missing)
+}
+
+async fn print(common: &Common, client: &Client, provider: &v1::Provider) -> Result<(), Failure> {
     let keys = client.keys().await?;
     let people = keys.iter().filter_map(|key| Some((key.name.as_str(), key.binding.as_ref()?)));
     if common.json {
@@ -125,7 +138,10 @@ fn describe_state(binding: &Binding) -> String {
     match binding.explain_suspension() {
         Some(why) => format!("suspended: {why}"),
         None if binding.has_refresh_token => format!("confirmed {}", size::minute(binding.confirmed_ms)),
-        None => format!("no refresh token, so until {}", size::minute(binding.expiry_ms())),
+        None => format!(
+            "no refresh token, so until {}; see --scope offline_access",
+            size::minute(binding.expiry_ms())
+        ),
     }
 }
 

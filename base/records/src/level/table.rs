@@ -258,7 +258,7 @@ pub const LEVELS: &[Level] = &[
             ("ChildKey", &[541]),
             ("Command", &[543]),
             ("Confirm", &[1, 2, 3, 4, 5]),
-            ("Provider", &[1, 2, 3, 4, 5, 6, 7, 545]),
+            ("Provider", &[1, 2, 3, 4, 5, 6, 7, 545, 546]),
             ("ProviderChange", &[1, 2, 3, 4, 5, 6, 7]),
             ("SignIn", &[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]),
             ("Suspend", &[1, 2, 3]),

@@ -66,8 +66,13 @@ async fn check(lead: &Lead, mut provider: v1::Provider) -> Result<v1::Provider, 
         .map_err(|error| definite(Code::Invalid, format!("the address of the web UI: {error}")))?
         .to_string();
     provider.check().map_err(|error| definite(Code::Invalid, error))?;
-    let asking = async { lead.provider_senders.discover(&provider).await?.find_auth_method().await };
-    let method = ask_briefly(&provider, Box::pin(asking)).await?;
+    let asking = async {
+        let found = lead.provider_senders.discover(&provider).await?;
+        let is_offline = found.asks_for_offline_access();
+        found.find_auth_method().await.map(|method| (method, is_offline))
+    };
+    let (method, is_offline) = ask_briefly(&provider, Box::pin(asking)).await?;
+    provider.lacks_offline_access = !is_offline;
     provider.set_auth_method(match method {
         AuthMethod::Basic => v1::ClientAuthMethod::Basic,
         AuthMethod::Post => v1::ClientAuthMethod::Post,
