@@ -1,8 +1,10 @@
 //! `gossamer provider`: single sign-on with OpenID Connect.
 
+use gossamer_client::endpoints::{Endpoints, Reach};
 use gossamer_client::logins::locate_page;
 use gossamer_client::provider::Provider;
 use gossamer_client::{Client, json};
+use gossamer_proto::input::public_url::PublicUrl;
 use gossamer_proto::provider::DEFAULT_CONFIRM_EVERY_MS;
 use gossamer_proto::v1::{self, Binding};
 use gossamer_world::text_file;
@@ -65,10 +67,9 @@ async fn set(common: &Common, given: SetProvider) -> Result<(), Failure> {
         }
     }
     let client = own_client(common).await?;
-    let page_url = match given.page {
-        Some(page) => page,
-        None => locate_page(&client.endpoints().await?),
-    };
+    let endpoints = client.endpoints().await?;
+    let has_several_machines = client.describe_briefly().await?.nodes.len() > 1;
+    let page_url = given.page.unwrap_or_else(|| locate_page(&endpoints));
     let every_ms = given.confirm_every.map(|every| u64::try_from(every.as_millis()).unwrap_or(u64::MAX));
     let provider = v1::Provider {
         issuer: given.issuer,
@@ -89,12 +90,26 @@ async fn set(common: &Common, given: SetProvider) -> Result<(), Failure> {
              one that outlives their account. If the provider has that scope, add --scope offline_access"
         );
     }
+    if has_several_machines && !is_cluster_address(&endpoints, &provider.page_url) {
+        tell!(
+            "{} is not an address of the whole cluster. If it leads to one machine, nobody can sign in while that is down. Give --page \
+             a name of the cluster, its floating address, or a proxy for several machines",
+            provider.page_url
+        );
+    }
     if !common.quiet && !common.json {
         tell!(
             "Register that redirect URL at the provider. To let its people in: gossamer group add staff --claim VALUE"
         );
     }
     Ok(())
+}
+
+/// Whether the web UI is known to stay at this URL when a machine fails.
+fn is_cluster_address(endpoints: &Endpoints, page_url: &str) -> bool {
+    let Ok(page) = page_url.parse::<PublicUrl>() else { return false };
+    endpoints.public_url.as_deref() == Some(page_url)
+        || endpoints.page.iter().any(|at| at.reach != Reach::Machine && page.has_authority(&at.authority()))
 }
 
 async fn read(client: &Client) -> Result<v1::Provider, Failure> {

@@ -54,11 +54,10 @@ fn people_follow_oidc_provider() {
         &["node", &script, modules.to_str().unwrap(), PORT, &redirect, accounts.to_str().unwrap()],
         &[],
     );
-    assert!(
-        wait_lasting("the provider", || Some(run(&set)).filter(|ran| ran.code == 0))
-            .text()
-            .contains(&redirect)
-    );
+    let ran = wait_lasting("the provider", || Some(run(&set)).filter(|ran| ran.code == 0));
+    assert!(ran.text().contains(&redirect), "{ran:?}");
+    assert!(ran.stderr.contains("not an address of the whole cluster"), "{ran:?}");
+    assert!(!ran.stderr.contains("offline_access"), "{ran:?}");
     for line in [
         "group add staff --claim staff",
         "group add tax --claim tax",
