@@ -4,6 +4,7 @@ use gossamer_actions::rights::Home;
 use gossamer_actions::text::name::shown;
 use gossamer_client::Kind;
 use gossamer_client::logins::{InvitationLink, SignInMethod, id_of};
+use gossamer_client::provider::Provider;
 use gossamer_proto::input::typed::for_shell;
 use gossamer_proto::rights::Rights;
 use gossamer_world::World;
@@ -40,7 +41,8 @@ pub(super) async fn run(common: &Common, invite: Invite) -> Result<(), Failure> 
     })?;
     let client = client_of(common, queues.clone(), trust.clone())?;
     whereabouts::remember(common, &client, &trust).await;
-    let link = InvitationLink::new(&client.endpoints().await?, &invitation);
+    let provider = if invite.provider { Box::pin(Provider(&client).read()).await? } else { None };
+    let link = InvitationLink::new(&client.endpoints().await?, &invitation, provider.as_ref());
     // If the name is taken, that is the better message.
     let wants_home = invite.home && client.find_holder(name).await?.is_none();
     let home = if wants_home { Some(Box::pin(Home::find(&client, name)).await?) } else { None };

@@ -1,5 +1,7 @@
 //! What an invited person is given.
 
+use gossamer_proto::input::public_url::PublicUrl;
+use gossamer_proto::v1;
 use serde::Serialize;
 
 use crate::Token;
@@ -24,18 +26,30 @@ pub struct InvitationLink {
 }
 
 impl InvitationLink {
-    /// The link at the best address that the page has.
-    pub fn new(endpoints: &Endpoints, invitation: &Token) -> Self {
-        let direct = endpoints.for_browsers().filter(|_| endpoints.public_url.is_none());
-        let url = format!("{}{INVITATION_FRAGMENT}{invitation}", locate_page(endpoints));
+    /// The link at the best address that the page has. If it leads to a provider, that is the one to which the provider sends people back.
+    pub fn new(endpoints: &Endpoints, invitation: &Token, provider: Option<&v1::Provider>) -> Self {
+        let (page, direct) = match provider {
+            Some(provider) => {
+                let page = provider.page_url.parse::<PublicUrl>().ok();
+                let direct = page
+                    .and_then(|page| endpoints.page.iter().find(|at| page.has_authority(&at.authority())));
+                (provider.page_url.clone(), direct)
+            }
+            None => {
+                (locate_page(endpoints), endpoints.for_browsers().filter(|_| endpoints.public_url.is_none()))
+            }
+        };
+        let url = format!("{page}{INVITATION_FRAGMENT}{invitation}");
         let roots = endpoints.roots.iter().filter(|root| direct.is_some() && root.scope == Scope::Names);
         let fingerprints: Vec<String> = roots.map(|root| root.fingerprint()).collect();
         let trust_url = direct
             .filter(|_| !fingerprints.is_empty())
             .map(|page| format!("http://{}/trust", page.authority()));
-        let warning = (!url.starts_with("https:")).then_some(
-            "Passwords need HTTPS, so browsers on other machines cannot use this link. `gossamer config set lan tls` turns that on.",
-        );
+        let warning = (!url.starts_with("https:")).then_some(if provider.is_some() {
+            "Browsers on other machines can accept an invitation only over HTTPS. Give `gossamer provider set` such a --page."
+        } else {
+            "Passwords need HTTPS, so browsers on other machines cannot use this link. `gossamer config set lan tls` turns that on."
+        });
         InvitationLink { url, trust_url, fingerprints, warning }
     }
 }

@@ -3,6 +3,7 @@
 use gossamer_actions::rights::{Home, TypedRights, spell_group};
 use gossamer_client::Kind;
 use gossamer_client::logins::{InvitationLink, SignInMethod};
+use gossamer_client::provider::Provider;
 use gossamer_proto::identity::token::Token;
 use gossamer_proto::transport::channel::Body;
 use hyper::{Response, StatusCode};
@@ -68,7 +69,8 @@ impl Page {
         }
         let invitation = self.new_key(&name)?;
         let endpoints = OpenedHost::of(call).prefer(session.client.endpoints().await?);
-        let link = InvitationLink::new(&endpoints, &invitation);
+        let stored = if provider { Box::pin(Provider(&session.client).read()).await? } else { None };
+        let link = InvitationLink::new(&endpoints, &invitation, stored.as_ref());
         let code = Qr::of(&link.url)?;
         // If the name is taken, that is the better message.
         let wants_home = home && session.client.find_holder(&name).await?.is_none();

@@ -98,8 +98,9 @@ fn people_follow_oidc_provider() {
     wait_for_cat("tax/a", 6);
     hosts.run(LAPTOP, &["gossamer", "connect", "webdav"]).ok();
     let invitation = run("invite ben --read tax/ --provider --json").ok().json().remove(0);
-    let (_, fragment) = invitation["url"].as_str().unwrap().split_once('#').unwrap();
-    assert_eq!(browse(&format!("{page}#{fragment}"), "ben").trim(), "ben");
+    let url = invitation["url"].as_str().unwrap();
+    assert!(url.starts_with(&page), "{url}");
+    assert_eq!(browse(url, "ben").trim(), "ben");
 
     set_accounts(json!({ "anna": ["tax"], "ben": [] }));
     wait_for_cat("tax/a", 0);
