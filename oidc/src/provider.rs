@@ -127,7 +127,7 @@ pub enum Prompt {
 pub struct Identity {
     /// Identifies it among those of this issuer.
     pub subject: String,
-    /// Its user name or mail address, if the provider tells. It may change, and need not be unique.
+    /// Its user name, mail address or full name, if the provider tells. It may change, and need not be unique.
     pub label: Option<String>,
     /// The values of the claim with the groups.
     pub groups: Vec<String>,
@@ -233,10 +233,7 @@ impl Provider {
         let claims = self.verify(&tokens, &Nonce::new(attempt.nonce.to_owned()), now_ms)?;
         let claims = claims.ok_or_else(|| Error::malformed("it has no ID token"))?;
         let info = self.ask_user_info(&tokens, claims.subject()).await;
-        let names = info.iter().flatten().map(|info| (info.preferred_username(), info.email()));
-        let label = names.chain([(claims.preferred_username(), claims.email())]).find_map(|(name, email)| {
-            name.map(|name| name.to_string()).or_else(|| email.map(|email| email.to_string()))
-        });
+        let label = choose_label(info.as_ref().ok().and_then(Option::as_ref), claims);
         Ok(Identity {
             subject: claims.subject().to_string(),
             label,
@@ -399,6 +396,18 @@ impl Provider {
             Err(error) => of_token.ok_or(error),
         }
     }
+}
+
+fn choose_label(info: Option<&InfoClaims>, token: &TokenClaims) -> Option<String> {
+    let labels = [
+        info.and_then(|info| info.preferred_username()).map(|name| name.as_str()),
+        token.preferred_username().map(|name| name.as_str()),
+        info.and_then(|info| info.email()).map(|email| email.as_str()),
+        token.email().map(|email| email.as_str()),
+        info.and_then(|info| info.name()?.get(None)).map(|name| name.as_str()),
+        token.name().and_then(|name| name.get(None)).map(|name| name.as_str()),
+    ];
+    labels.into_iter().flatten().find(|label| !label.is_empty()).map(str::to_owned)
 }
 
 /// `openidconnect` panics at another length.

@@ -56,6 +56,8 @@ pub enum Fault {
     Secret,
     /// It issues no refresh tokens.
     NoRefreshToken,
+    /// Userinfo has a full name instead of a user name.
+    NoUserName,
     /// It refuses the next refresh token, which stays valid.
     OneRefusal,
     /// It closes every connection without an answer.
@@ -227,6 +229,9 @@ impl State {
     fn describe_account(&self, authorization: &str) -> Result<Value, &'static str> {
         let subject = authorization.trim_start_matches("Bearer ");
         let groups = self.accounts.get(subject).ok_or("invalid_token")?;
+        if self.fault == Some(Fault::NoUserName) {
+            return Ok(json!({ "sub": subject, "name": "Zoë Smith", "groups": groups }));
+        }
         Ok(
             json!({ "sub": self.garble(Fault::Subject, subject), "preferred_username": subject, "groups": groups }),
         )

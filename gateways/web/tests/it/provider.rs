@@ -249,3 +249,11 @@ async fn a_refused_secret_suspends_nobody() {
     office.provider.state().accounts.remove("anna");
     anna.wait_for_photos(401).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_full_name_replaces_a_missing_user_name() {
+    let office = Office::open().await;
+    office.provider.state().fault = Some(Fault::NoUserName);
+    let session = office.sign_in("anna", json!({})).await.send("GET", "/api/session", "").await.json();
+    assert!(session["name"].as_str().unwrap().starts_with("zoe-smith-"), "{session}");
+}
