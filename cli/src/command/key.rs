@@ -1,5 +1,7 @@
 //! `gossamer key`: keys of people and programs, and what each may do.
 
+use std::collections::BTreeSet;
+
 use gossamer_actions::rights::{Remains, TypedRights, date, find_remaining_access, list_dependents, scope};
 use gossamer_actions::text::name::shown;
 use gossamer_client::{AskError, Client, KeyInfo, Kind};
@@ -286,12 +288,14 @@ fn print(common: &Common, keys: Vec<KeyInfo>) -> Result<(), Failure> {
     if common.json {
         return keys.into_iter().map(Row::of).try_for_each(|row| show::json(&row));
     }
-    let lines: Vec<Vec<String>> = keys.iter().flat_map(lines).collect();
+    let people = keys.iter().filter(|key| key.binding.as_ref().is_some_and(|binding| binding.is_suspended()));
+    let made: BTreeSet<String> = people.flat_map(|person| list_dependents(&keys, &person.name)).collect();
+    let lines: Vec<Vec<String>> = keys.iter().flat_map(|key| lines(key, made.contains(&key.name))).collect();
     table::lines(&lines, &[]).iter().try_for_each(|line| show::line(line))
 }
 
 /// One line for each folder. The first one also has the name, and remarks on the whole key.
-fn lines(key: &KeyInfo) -> Vec<Vec<String>> {
+fn lines(key: &KeyInfo, has_suspended_maker: bool) -> Vec<Vec<String>> {
     let until = key.until_ms.map(|until| format!("until {}", size::minute(until)));
     let maker = key.maker.as_ref().map(|maker| format!("by {maker}"));
     let groups = (!key.groups.is_empty()).then(|| format!("in {}", key.groups.join(" ")));
@@ -313,17 +317,20 @@ fn lines(key: &KeyInfo) -> Vec<Vec<String>> {
         [] if !key.groups.is_empty() => vec![line("as its groups".to_owned(), "-")],
         [] => vec![line("nothing".to_owned(), "-")],
         [(scope, _)] if key.link.as_ref().is_some_and(|link| link.limit.is_some()) => {
-            vec![line("upload".to_owned(), &marked(key, scope))]
+            vec![line("upload".to_owned(), &marked(key, scope, has_suspended_maker))]
         }
-        grants => {
-            grants.iter().map(|(scope, rights)| line(rights.to_string(), &marked(key, scope))).collect()
-        }
+        grants => grants
+            .iter()
+            .map(|(scope, rights)| line(rights.to_string(), &marked(key, scope, has_suspended_maker)))
+            .collect(),
     }
 }
 
 /// A scope, and why the right is of no use now.
-fn marked(key: &KeyInfo, scope: &String) -> String {
-    if key.link.as_ref().is_some_and(|link| link.is_suspended) {
+fn marked(key: &KeyInfo, scope: &String, has_suspended_maker: bool) -> String {
+    if has_suspended_maker {
+        format!("{} (suspended with its maker)", shown(scope))
+    } else if key.link.as_ref().is_some_and(|link| link.is_suspended) {
         format!("{scope} (suspended)")
     } else if key.withheld.contains(scope) {
         format!("{} (limited by its maker)", shown(scope))

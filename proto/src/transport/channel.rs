@@ -74,8 +74,8 @@ pub enum ConnectError {
     },
     /// The cluster does not know this key of a person or program.
     #[error(
-        "cluster {name} at {addr} does not know the key {key}: it has ended; an owner can create a new one with `gossamer key add`. \
-        If a login session has expired, sign in again with `gossamer login`"
+        "cluster {name} at {addr} does not know the key {key}: it has ended, or is suspended. If you use a password or single sign-on, \
+        sign in again with `gossamer login`. Otherwise, an owner can create a new key with `gossamer key add`"
     )]
     Key {
         /// The address that answered.
