@@ -6,6 +6,7 @@ import { el } from './elements.js';
 import { session } from './session.js';
 
 /** @typedef {{name: string, maker: ?string, link: ?{name: string}}} Key */
+/** @typedef {{id: number, kind: string, prefix: string, target: string}} Subscription */
 
 /** @returns {HTMLElement} */
 export function review() {
@@ -13,23 +14,29 @@ export function review() {
   const error = el('p.error', { role: 'alert' });
   /** @param {Error} problem */
   const fail = (problem) => { error.textContent = problem.message; };
-  /** @param {Key} key */
-  const line = ({ name, link }) => {
-    const what = link ? `link to ${link.name}` : `key ${name}`;
-    const end = () => ask({
-      title: `End the ${what}?`, button: 'End it', danger: true,
-      act: () => request('DELETE', `/api/keys/${encodeURIComponent(name)}`).then(draw),
-    });
+  /**
+   * @param {string} what
+   * @param {string} path at which it is ended
+   */
+  const line = (what, path) => {
+    const end = () => ask({ title: `End the ${what}?`, button: 'End it', danger: true, act: () => request('DELETE', path).then(draw) });
     return el('li', {}, el('b', {}, what), el('button', { type: 'button', 'aria-label': `End the ${what}`, onclick: end }, 'End'));
   };
+  /** @param {Key} key */
+  const keyLine = ({ name, link }) => line(link ? `link to ${link.name}` : `key ${name}`, `/api/keys/${encodeURIComponent(name)}`);
+  /** @param {Subscription} subscription */
+  const subscriptionLine = ({ id, kind, prefix, target }) => line(`${kind} from ${prefix || 'everything'} to ${target}`, `/api/subscriptions/${id}`);
   const draw = () => {
-    request('GET', '/api/keys').then((/** @type {Key[]} */ keys) => list.replaceChildren(...keys.filter(({ maker }) => maker === session.name).map(line)), fail);
+    Promise.all([request('GET', '/api/keys'), request('GET', '/api/subscriptions')]).then(
+      (/** @type {[Key[], Subscription[]]} */ [keys, subscriptions]) =>
+        list.replaceChildren(...keys.filter(({ maker }) => maker === session.name).map(keyLine), ...subscriptions.map(subscriptionLine)),
+      fail);
   };
   const resume = () => request('POST', '/api/resume').then(() => location.reload(), fail);
   draw();
   return el('section', { 'aria-labelledby': 'review' },
     el('div.heading', {}, el('h2', { id: 'review' }, 'Your access is suspended')),
-    el('p', {}, 'The provider had ended your sign-in. Look at the keys, links and passwords on this page, and end those that you do not know. The others work again when you resume.'),
+    el('p', {}, 'The provider had ended your sign-in. Look at the keys, links, hooks, mirrors and passwords on this page, and end those that you do not know. The others work again when you resume.'),
     list, error,
     el('div.buttons', {}, el('button.primary', { type: 'button', onclick: resume }, 'Keep the rest, and resume')));
 }

@@ -322,6 +322,7 @@ impl Page {
             ("POST", "/api/sessions") => {
                 self.begin_for_command_line(call, session, self.read_body(call, body).await?).await
             }
+            ("GET", "/api/subscriptions") => Box::pin(provider::list_subscriptions(session)).await,
             ("POST", "/api/resume") => Box::pin(provider::resume(session)).await,
             ("PUT", "/api/password") => {
                 self.change_password(call, session, self.read_body(call, body).await?).await
@@ -354,6 +355,7 @@ impl Page {
                     ("PATCH", "keys") => {
                         self.change_key(session, &name, self.read_body(call, body).await?).await
                     }
+                    ("DELETE", "subscriptions") => Box::pin(provider::end_subscription(session, &name)).await,
                     ("DELETE", "sessions") => self.end_login(session, &name).await,
                     ("POST", "adoptions") => Box::pin(self.adopt_key(session, &name)).await,
                     ("DELETE", "keys") => Box::pin(self.end_key(session, &name)).await,

@@ -100,6 +100,21 @@ impl<'a> BoundPeople<'a> {
         key.is_suspended() || Makers(self.0).list_above(key).any(ClientKey::is_suspended)
     }
 
+    /// Whether a requester is a person who has to review their credentials.
+    pub fn await_review(self, by: u64) -> bool {
+        self.0.keys.get(&by).and_then(|key| key.record.binding.as_deref()).is_some_and(|it| it.awaits_review)
+    }
+
+    /// Whether a hook or mirror is part of a requester's review, because that person or a key that they have made has added it. They see and
+    /// end it without rights.
+    pub fn review(self, by: u64, subscription: &v1::Subscription) -> bool {
+        let is_made = |key: &ClientKey| {
+            key.maker() == by || Makers(self.0).list_above(key).any(|above| above.maker() == by)
+        };
+        self.await_review(by)
+            && (subscription.by == by || self.0.keys.get(&subscription.by).is_some_and(|key| is_made(key)))
+    }
+
     /// Whether servers let in a child key of this key.
     pub fn admit(self, key: &ClientKey, child: &ChildKey) -> bool {
         let is_in_review = || {

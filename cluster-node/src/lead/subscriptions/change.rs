@@ -17,6 +17,7 @@ use crate::rights;
 use crate::steal::answer::{Answer, definite, unavailable};
 use crate::storage::catalogue::Applied;
 use crate::storage::catalogue::client_keys::ClientKeys;
+use crate::storage::catalogue::provider::BoundPeople;
 
 /// Adds or ends a hook or mirror.
 pub(in crate::lead) async fn change(lead: &Lead, task: v1::ChangeSubscription, term: u64) -> Answer {
@@ -165,15 +166,18 @@ pub(in crate::lead) async fn list(lead: &Lead, by: u64, place: Option<v1::Mirror
 /// mirror, because their cluster checks that mirrors form no cycle.
 fn visible(clients: &ClientKeys, by: u64, subscription: v1::Subscription) -> Option<v1::Subscription> {
     let prefix = &subscription.prefix;
+    let is_reviewed = BoundPeople(clients).review(by, &subscription);
     let target = match subscription.target.as_ref()? {
-        Target::Hook(hook) if clients.check(by, Rights::OWN, scope(prefix)).is_ok() => {
+        Target::Hook(hook) if is_reviewed || clients.check(by, Rights::OWN, scope(prefix)).is_ok() => {
             Target::Hook(v1::Hook {
                 url: shown(&hook.url).to_owned(),
                 only_saves: hook.only_saves,
                 ..v1::Hook::default()
             })
         }
-        Target::Mirror(mirror) if clients.check_prefix(by, prefix).is_ok() => Target::Mirror(mirror.clone()),
+        Target::Mirror(mirror) if is_reviewed || clients.check_prefix(by, prefix).is_ok() => {
+            Target::Mirror(mirror.clone())
+        }
         _ => return None,
     };
     Some(v1::Subscription { target: Some(target), ..subscription })

@@ -173,6 +173,26 @@ pub(crate) fn pass_to_page(call: &Call) -> Response<Body> {
     response
 }
 
+/// `GET /api/subscriptions`: the hooks and mirrors, for the review.
+pub(crate) async fn list_subscriptions(session: &Session) -> Result<Response<Body>, Refusal> {
+    let describe = |one: gossamer_client::Subscription| {
+        let (kind, target) = match one.target {
+            gossamer_client::Target::Hook { url } => ("hook", url),
+            gossamer_client::Target::Mirror { cluster, prefix } => ("mirror", format!("{cluster}:{prefix}")),
+        };
+        serde_json::json!({ "id": one.number, "kind": kind, "prefix": one.prefix, "target": target })
+    };
+    Ok(json(&session.client.subscriptions().await?.into_iter().map(describe).collect::<Vec<_>>()))
+}
+
+/// `DELETE /api/subscriptions/ID`.
+pub(crate) async fn end_subscription(session: &Session, id: &str) -> Result<Response<Body>, Refusal> {
+    let all = session.client.subscriptions().await?;
+    let found = all.iter().find(|one| id.parse::<u64>() == Ok(one.number));
+    session.client.unsubscribe(found.ok_or_else(|| Refusal::missing("it has ended already"))?).await?;
+    Ok(status(StatusCode::NO_CONTENT))
+}
+
 /// `POST /api/resume`.
 pub(crate) async fn resume(session: &Session) -> Result<Response<Body>, Refusal> {
     let name = session.key.as_ref().and_then(Token::client).unwrap_or_default();

@@ -190,6 +190,7 @@ async fn people_follow_the_provider() {
     office.provider.state().accounts.insert("anna", vec!["office staff"]);
     let anna = office.sign_in("anna", json!({})).await;
     assert_refused(&anna.send("GET", "/api/files?prefix=photos/", "").await, "has to review");
+    assert_eq!(anna.send("GET", "/api/subscriptions", "").await.json(), json!([]));
     assert_eq!(anna.send("POST", "/api/resume", "").await.status, 204);
     assert_eq!(anna.list_photos().await, 200);
     let for_command_line = office.try_sign_in("anna", json!({ "target": "command_line" })).await;

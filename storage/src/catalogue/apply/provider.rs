@@ -11,7 +11,7 @@ use prost::Message;
 
 use super::draft::Draft;
 use super::note::note;
-use super::{CommandContext, client_key, login};
+use super::{CommandContext, client_key, login, subscription};
 use crate::catalogue::applied::Applied;
 use crate::catalogue::client_keys::ClientKey;
 use crate::catalogue::provider::{BoundPeople, plan_sign_in};
@@ -97,12 +97,18 @@ impl Step<'_, '_> {
         };
         // The number of a key is the index of its entry.
         let number = known.unwrap_or(self.context.at.index);
-        let former = access.clients.keys.get(&number);
+        let former = access.clients.keys.get(&number).cloned();
         if known.is_none() && (number <= GUESTS || former.is_some()) {
             return Ok(Applied::SealAgain);
         }
+        // The plan knows only the keys, and hooks and mirrors would resume too.
+        if BoundPeople(&access.clients).await_review(number)
+            && subscription::list(self.draft)?.iter().any(|(_, added)| added.by == number)
+        {
+            key.record.binding.get_or_insert_default().awaits_review = true;
+        }
         let is_routine =
-            sign_in.invitation.is_empty() && former.is_some_and(|former| has_same_rights(former, &key));
+            sign_in.invitation.is_empty() && former.is_some_and(|former| has_same_rights(&former, &key));
         let is_noted = !is_routine || login::take_from_quota(&mut key.logins, self.now_ms);
         client_key::end_own_secret(self.draft, &mut key)?;
         let bar_key = rows::bar_key(&sign_in.issuer, &sign_in.subject);

@@ -12,8 +12,16 @@ use super::CommandContext;
 use super::draft::Draft;
 use super::note::note;
 use crate::catalogue::applied::Applied;
+use crate::catalogue::provider::BoundPeople;
 use crate::catalogue::rows::subscription;
 use crate::kv::backend::{BackendError, prefix_end};
+
+/// Returns all hooks and mirrors, with their numbers.
+pub(super) fn list(draft: &mut Draft<'_>) -> Result<Vec<(u64, v1::Subscription)>, BackendError> {
+    let prefix = [subscription::KIND];
+    let rows = draft.txn.scan(&prefix, &prefix_end(&prefix), usize::MAX)?;
+    rows.into_iter().map(|(key, value)| subscription::decode(&key, value)).collect()
+}
 
 /// Adds a hook or mirror. Its number is the index of the entry, so one entry can add only one.
 pub(super) fn add(
@@ -23,10 +31,7 @@ pub(super) fn add(
 ) -> Result<Applied, BackendError> {
     let added = subscribe.subscription.as_ref().filter(|added| is_valid(draft.rules(), added));
     let Some(added) = added else { return Ok(Applied::Invalid) };
-    let prefix = [subscription::KIND];
-    let rows = draft.txn.scan(&prefix, &prefix_end(&prefix), usize::MAX)?;
-    let others = rows.into_iter().map(|(key, value)| subscription::decode(&key, value));
-    let others = others.collect::<Result<Vec<_>, _>>()?;
+    let others = list(draft)?;
     if let Some((number, _)) = others.iter().find(|(_, other)| clash(other, added)) {
         return Ok(Applied::Condition { found: Some(*number) });
     }
@@ -60,6 +65,10 @@ pub(super) fn end(
     let (_, ended) = subscription::decode(&key, row)?;
     // The rights were checked for this prefix.
     if ended.prefix != end.prefix {
+        return Ok(Applied::NotFound);
+    }
+    let people = draft.head.access.as_deref().map(|access| BoundPeople(&access.clients));
+    if people.is_some_and(|people| people.await_review(context.by) && !people.review(context.by, &ended)) {
         return Ok(Applied::NotFound);
     }
     draft.remove(key)?;

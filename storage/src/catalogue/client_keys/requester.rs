@@ -11,6 +11,7 @@ use gossamer_records::v1::{self, command::Kind, history_change, provider_change}
 use super::{ClientKeys, Missing};
 use crate::catalogue::administrators::Administrators;
 use crate::catalogue::links::{self, GuardedLink};
+use crate::catalogue::provider::BoundPeople;
 use crate::catalogue::users::Users;
 
 /// A requester among the keys of a cluster.
@@ -90,6 +91,8 @@ impl Requester<'_> {
                 let added = subscribe.subscription.as_ref();
                 added.map_or(Ok(()), |added| clients.check_subscription(by, added))
             }
+            // Apply knows who has added it, and decides by that.
+            Kind::Unsubscribe(_) if BoundPeople(clients).await_review(by) => Ok(()),
             Kind::Unsubscribe(end) => owns(subscription::scope(&end.prefix)),
             Kind::History(change) => self.check_history(change),
             Kind::Mount(change) => clients.judge_mount(by, change),

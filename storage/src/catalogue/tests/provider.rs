@@ -9,6 +9,7 @@ use super::key_groups::read_clients;
 use super::keys::{Store, add, end, grant};
 use super::links::{child, with_person};
 use super::random::at;
+use super::subscriptions;
 use crate::catalogue::Applied;
 use crate::catalogue::provider::{Refusal, plan_sign_in};
 use crate::kv::backend::BackendError;
@@ -188,6 +189,25 @@ fn suspension_lasts_until_the_provider_and_the_person_end_it() {
     assert!(!store.writes(ben, "tax/a") && read_clients(&store).keys[&ben].refresh_token.is_empty());
     assert_eq!(store.sign_in("ben", "1", None), Err(Refusal::Outdated));
     assert!(!format!("{:?}", store.catalogue.noted_changes().unwrap()).contains(SECRET));
+}
+
+/// A hook alone calls for a review, in which the person ends their own hooks and no others.
+#[test]
+fn hooks_are_reviewed() {
+    let (mut store, _) = start();
+    store.sign_in("ben", "1", None).unwrap();
+    let ben = store.next;
+    store.apply(ben, subscriptions::hook("tax/", "https://own.example/"));
+    let own = store.next;
+    store.apply(MEMBER, subscriptions::hook("tax/", "https://other.example/"));
+    let other = store.next;
+    let suspend =
+        v1::Suspend { name: "ben".into(), serial: store.find_serial(ben), cause: Suspension::Refused.into() };
+    store.apply(MEMBER, wrap(Change::Suspend(suspend)));
+    store.sign_in("ben", "1", None).unwrap();
+    assert!(!store.writes(ben, "tax/a"));
+    assert_eq!(store.apply(ben, subscriptions::end(other, "tax/")), Applied::NotFound);
+    assert_eq!(store.apply(ben, subscriptions::end(own, "tax/")), Applied::Configured);
 }
 
 /// A backup has no refresh token, so a restored person has to sign in again.

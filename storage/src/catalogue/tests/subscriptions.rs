@@ -15,7 +15,7 @@ fn subscribe(prefix: &str, target: Target) -> Kind {
     Kind::Subscribe(v1::Subscribe { subscription: Some(subscription), list: false })
 }
 
-fn hook(prefix: &str, url: &str) -> Kind {
+pub(super) fn hook(prefix: &str, url: &str) -> Kind {
     subscribe(
         prefix,
         Target::Hook(v1::Hook { url: url.into(), secret: vec![7; 32].into(), only_saves: false }),
@@ -27,7 +27,7 @@ fn mirror(prefix: &str, there: &str) -> Kind {
     subscribe(prefix, Target::Mirror(mirror))
 }
 
-fn end(number: u64, prefix: &str) -> Kind {
+pub(super) fn end(number: u64, prefix: &str) -> Kind {
     Kind::Unsubscribe(v1::Unsubscribe { number, prefix: prefix.into() })
 }
 
