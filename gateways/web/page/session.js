@@ -104,7 +104,7 @@ function form(done) {
   // The form does not wait for this, because the token works while the cluster does not answer.
   findProvider().then((provider) => {
     if (!provider) return;
-    elsewhere.append(el('a.button.primary', { href: '#/sign-in/' }, `Sign in with ${provider.host}`));
+    elsewhere.append(el('a.button.primary', { href: `#/sign-in/to${location.hash.slice(1)}` }, `Sign in with ${provider.host}`));
     elsewhere.hidden = false;
   }, () => {});
   const hasName = session.takes_passwords || session.has_root_user;

@@ -1,8 +1,11 @@
-/** Signs in at the provider: `#/sign-in/` and `#/sign-in/command-line` lead there, and it comes back to `#/sign-in/?code=…`. */
+/**
+ * Signs in at the provider: `#/sign-in/` and `#/sign-in/command-line` lead there, and it comes back to `#/sign-in/?code=…`.
+ * `#/sign-in/to/files/office/` ends at `#/files/office/`.
+ */
 
 import { ask } from './api.js';
 import { coded, copyable, el } from './elements.js';
-import { leaveForProvider, TICKET } from './provider.js';
+import { leaveForProvider, takeSignIn } from './provider.js';
 import { keepSession, session } from './session.js';
 
 /**
@@ -12,9 +15,10 @@ import { keepSession, session } from './session.js';
 export function show(main, path) {
   const door = el('section.door', {}, el('p', { role: 'status' }, 'Signing in …'));
   main.append(door);
-  const step = path.startsWith('?') ? finish(door, new URLSearchParams(path)) : leaveForProvider(path === 'command-line' ? { target: 'command_line' } : {});
+  const next = /^to\/./.test(path) ? `#${path.slice('to'.length)}` : undefined;
+  const step = path.startsWith('?') ? finish(door, new URLSearchParams(path)) : leaveForProvider(path === 'command-line' ? { target: 'command_line' } : {}, next);
   step.catch((problem) => door.replaceChildren(
-    el('h2', {}, 'You are not signed in'),
+    el('h2', {}, session.signed_in ? 'This sign-in has failed' : 'You are not signed in'),
     el('p.error', { role: 'alert' }, coded(problem.message)),
     el('div', {}, el('a.button', { href: '#/files/' }, 'Back'))));
 }
@@ -24,14 +28,21 @@ export function show(main, path) {
  * @param {URLSearchParams} answer of the provider
  */
 async function finish(door, answer) {
-  const ticket = localStorage.getItem(TICKET);
-  localStorage.removeItem(TICKET);
+  const begun = takeSignIn(answer.get('state'));
   // The code stays out of the history.
   history.replaceState(null, '', '#/sign-in/');
+  // After Back, the provider answers a finished sign-in once more.
+  if (!begun && session.signed_in) {
+    location.replace('#/files/');
+    return;
+  }
   // Anybody can make a link with an error, so its text is shown only during a sign-in.
-  if (!ticket) throw new Error('This browser has not begun a sign-in here. Sign in again.');
-  if (answer.has('error')) throw new Error(`The provider refuses: ${answer.get('error_description') ?? answer.get('error')}`);
-  const finished = await ask('PUT', '/api/sign-in', { ticket, state: answer.get('state') ?? '', code: answer.get('code') ?? '' });
+  if (!begun) throw new Error('This browser has not begun this sign-in. Sign in again.');
+  if (answer.has('error')) {
+    const hint = answer.get('error') === 'invalid_request' ? '. Whoever runs it should check that the client may use PKCE, and has the redirect URL from `gossamer provider show`.' : '';
+    throw new Error(`The provider refuses: ${answer.get('error_description') ?? answer.get('error')}${hint}`);
+  }
+  const finished = await ask('PUT', '/api/sign-in', { ticket: begun.ticket, state: answer.get('state') ?? '', code: answer.get('code') ?? '' });
   if (finished.key) {
     door.replaceChildren(
       el('h2', {}, 'Use the command line'),
@@ -40,5 +51,5 @@ async function finish(door, answer) {
     return;
   }
   await keepSession(finished);
-  location.replace(session.awaits_review ? '#/account' : '#/files/');
+  location.replace(session.awaits_review ? '#/account' : begun.next);
 }

@@ -125,7 +125,7 @@ impl SingleSignOn {
             }
             _ => {
                 return Err(Refusal::denied(
-                    "this is not the sign-in that this browser has begun last; sign in again",
+                    "this is not the sign-in that this browser has begun; sign in again",
                 ));
             }
         };

@@ -102,6 +102,8 @@ fn people_follow_oidc_provider() {
     assert!(url.starts_with(&page), "{url}");
     assert_eq!(browse(url, "ben").trim(), "ben");
 
+    assert_eq!(browse(&format!("{files}tax/"), "ben").trim(), "ben");
+
     set_accounts(json!({ "anna": ["tax"], "ben": [] }));
     wait_for_cat("tax/a", 0);
     wait_for_cat("photos/a", 6);

@@ -38,4 +38,6 @@ with chromium() as browser:
             with page.expect_navigation():
                 page.get_by_role("button", name="Keep the rest, and resume").click()
             print("reviewed")
+        elif "#/files" in url:
+            page.wait_for_url(url)
     assert not page.faults, page.faults
