@@ -3,6 +3,7 @@
 //! # Layout
 //! - [`copy`], [`remove`], [`undo`], [`rollback`]: each makes a `Plan`, which the caller shows or confirms, and then runs it. An
 //!   [`Observer`] gets each step, and the [`Outcome`] has the failures
+//! - [`Consequences`]: what any other change would do, and the question that a harmful one needs answered
 //! - [`folder`]: makes an empty one; [`other_name`]: what to call something whose name is taken
 //! - `names`: reads many names; `clash`: finds files that would have the name of a folder; [`condition`]: checks one for a dry run
 //! - [`health`], [`quota`], [`settings`], [`rights`]: the texts that people read about the cluster, and the input that they type
@@ -23,6 +24,7 @@ pub mod access;
 pub mod alerts;
 mod clash;
 pub mod condition;
+mod consequences;
 pub mod copy;
 pub mod folder;
 pub mod health;
@@ -40,6 +42,7 @@ pub mod text;
 pub mod undo;
 pub mod webdav_setup;
 
+pub use consequences::Consequences;
 pub use gossamer_sync::{Error, Failures};
 pub use outcome::{Observer, Outcome};
 

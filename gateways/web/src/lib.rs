@@ -13,6 +13,7 @@
 //! - `names`: proposes names to the page; `opened`: the host that addresses for others get
 //! - `websocket`: hands MQTT clients to the machine's broker; `dav`: hands WebDAV to its gateway
 //! - `access`, `alerts`, `applications`, `topics`, `settings`, `keys`, `groups`, `connect`, `join`, `qr`: the rest
+//! - `confirmation`: asks before a harmful change
 //! - `answer`, `html`, `refusal`, `body`: what goes back and comes in; `request_log`: what is logged
 //!
 //! # Invariants
@@ -32,6 +33,7 @@ mod assets;
 mod body;
 mod clients;
 mod cluster;
+mod confirmation;
 mod connect;
 mod cookie;
 mod dav;
