@@ -19,10 +19,14 @@ export function usualHeaders(base = '') {
   return { 'X-Gossamer': '1', ...(secret && { 'X-Gossamer-Secret': secret }) };
 }
 
-/** A request that failed: the message names the cause and the remedy. */
+/**
+ * A request that failed: the message names the cause and the remedy. Machines put commands and settings between backticks. `marked` keeps
+ * those for `showError`, and `message` is plain text.
+ */
 export class Problem extends Error {
   constructor(message, kind, status = 0) {
-    super(message);
+    super(message.replace(/`([^`]+)`/g, '“$1”'));
+    this.marked = message;
     this.kind = kind;
     this.status = status;
   }

@@ -1,7 +1,7 @@
 /** Buttons that send requests. Each acts once at a time, and shows why it has failed. */
 
 import { open } from './dialog.js';
-import { el } from './elements.js';
+import { el, showError } from './elements.js';
 
 /**
  * A button that ignores clicks while `act` runs. It keeps the focus meanwhile, which a disabled one would lose.
@@ -17,7 +17,7 @@ export function actionButton(label, act, { kind, name } = {}) {
     try {
       await act();
     } catch (problem) {
-      open(name ?? label, el('p.error', { role: 'alert' }, /** @type {Error} */ (problem).message));
+      open(name ?? label, showError(el('p.error', { role: 'alert' }), problem));
     }
     button.removeAttribute('aria-disabled');
   };

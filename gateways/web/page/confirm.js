@@ -2,7 +2,7 @@
 
 import { ask } from './api.js';
 import { ask as askUser } from './dialog.js';
-import { el } from './elements.js';
+import { coded, el } from './elements.js';
 
 /** @typedef {{lines: string[], question: string | null}} Consequences */
 
@@ -17,8 +17,8 @@ export async function confirmAndSend({ title, button, method, path, body = {} })
   const send = () => ask(method, path, { ...body, confirmed: question !== null });
   if (!lines.length && question === null) return { answer: await send() };
   const content = [
-    el('ul.consequences', {}, lines.map((line) => el('li', {}, capitalize(line)))),
-    question !== null && el('p', {}, `${capitalize(question)}?`),
+    el('ul.consequences', {}, lines.map((line) => el('li', {}, coded(capitalize(line))))),
+    question !== null && el('p', {}, coded(`${capitalize(question)}?`)),
   ];
   /** @type {{answer: any} | null} */
   let sent = null;

@@ -38,7 +38,18 @@ export function say(element, text) {
 
 /** Turns a text into nodes, with the parts between backticks as code. */
 export function coded(text) {
-  return text.split('`').map((part, index) => (index % 2 ? el('code', {}, part) : part));
+  return text.split(/`([^`]+)`/).map((part, index) => (index % 2 ? el('code', {}, part) : part));
+}
+
+/**
+ * Shows an error in `element`, with its commands and settings as code.
+ * @param {Element} element
+ * @param {unknown} problem an error, or its text
+ * @returns {Element} `element`
+ */
+export function showError(element, problem) {
+  element.replaceChildren();
+  return fill(element, [], {}, coded(problem?.marked ?? problem?.message ?? problem ?? ''));
 }
 
 const ICONS = {
@@ -59,6 +70,8 @@ const ICONS = {
   download: 'M12 4v11M7 10l5 5 5-5M5 20h14',
   copy: 'M9 9h11v11H9zM15 9V4H4v11h5',
   move: 'M3 6.5h6l2 2.5h10v10H3zM9 14h6M13 11.5l2.5 2.5-2.5 2.5',
+  done: 'M5 12.5l5 5L19 7',
+  circle: 'M12 5a7 7 0 1 0 0 14 7 7 0 0 0 0-14',
   bin: 'M5 7h14M10 7V4h4v3M7 7l1 13h8l1-13',
 };
 

@@ -4,7 +4,7 @@
  */
 
 import { ask } from './api.js';
-import { el } from './elements.js';
+import { el, showError } from './elements.js';
 
 /** The usual pause between two requests, in ms. */
 const EVERY_MS = 3000;
@@ -106,7 +106,9 @@ export class LiveSection {
       return;
     }
     this.#answer = undefined;
-    if (this.element.textContent !== problem.message) this.element.replaceChildren(el('p.error', { role: 'alert' }, problem.message));
+    this.element.classList.remove('stale');
+    const error = showError(el('p.error', { role: 'alert' }), problem);
+    if (!error.isEqualNode(this.element.firstChild)) this.element.replaceChildren(error);
   }
 }
 

@@ -1,7 +1,7 @@
 /** The signed-in user, their rights, and the sign-in form. */
 
 import { ask, Problem, SECRET } from './api.js';
-import { el } from './elements.js';
+import { el, showError } from './elements.js';
 import { findProvider } from './provider.js';
 
 /** The last answer of `/api/session`. */
@@ -16,9 +16,25 @@ const KEY = /^[\w@-]+\.[a-z2-7]{58}$/i;
 /** The host of a URL that has an IP address in place of a name. */
 const ADDRESS = /^(\[|[\d.]+$)/;
 
+const signOutListeners = new Set();
+
+/**
+ * Calls `listener` whenever the signed-in user is gone: signed out here or in another tab, expired, or replaced by somebody else.
+ * @param {() => void} listener
+ */
+export function onSignOut(listener) {
+  signOutListeners.add(listener);
+}
+
+function setSession(next) {
+  const hasLeft = session.signed_in && (!next.signed_in || next.name !== session.name);
+  session = next;
+  if (hasLeft) for (const listener of signOutListeners) listener();
+}
+
 /** Asks who is signed in. */
 export async function refresh() {
-  session = { rights: [], ...await ask('GET', '/api/session') };
+  setSession({ rights: [], ...await ask('GET', '/api/session') });
   return session;
 }
 
@@ -51,7 +67,7 @@ export async function signOut() {
   localStorage.removeItem(SECRET);
   announce();
   // The cookie is gone, so the user is signed out even if the machine does not answer now.
-  await refresh().catch(() => { session = { signed_in: false, name: '', needs: 'key', rights: [] }; });
+  await refresh().catch(() => setSession({ signed_in: false, name: '', needs: 'key', rights: [] }));
 }
 
 /** Whether a right (`read`, `write` or `own`) holds for a file or a whole folder. */
@@ -93,7 +109,7 @@ function form(done) {
       await signIn(isKey ? { key: key.value.trim() } : { name: name.value, password: key.value });
       done();
     } catch (problem) {
-      error.textContent = problem.message;
+      showError(error, problem);
       key.focus();
       key.select();
     } finally {
@@ -117,8 +133,8 @@ function form(done) {
     error,
     session.has_root_user && el('p', {}, 'Sign in with ', el('code', {}, 'MINIO_ROOT_USER'), ' and ', el('code', {}, 'MINIO_ROOT_PASSWORD'), '.'),
     el('p.soft', { id: 'key-help' }, session.takes_passwords
-      ? ['A key needs no name. For a first or a forgotten password, whoever runs this cluster sends you a link from ', el('code', {}, 'gossamer invite')]
-      : ['Personal passwords need https. Whoever runs this cluster makes you a key with ', el('code', {}, 'gossamer key add NAME --read files/')],
+      ? 'A key needs no name. For a first or a forgotten password, whoever runs this cluster sends you an invitation'
+      : 'Personal passwords need https. Whoever runs this cluster can make you a key',
       '. If that is you, the token works too: ', el('code', {}, 'gossamer token'), ' prints it.'));
 }
 
