@@ -1,16 +1,19 @@
 /** How quantities, times and names are written. */
 
-const UNITS = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
+const UNITS = ['KiB', 'MiB', 'GiB', 'TiB', 'PiB', 'EiB'];
+const TENTHS = new Intl.NumberFormat('en', { minimumFractionDigits: 1, maximumFractionDigits: 1, roundingMode: 'halfEven', useGrouping: false });
 
-/** `1234567` → `1.2 MB`. */
+/** `1234567` → `1.2 MiB`, exactly as in the texts of the machines (`base/records/src/size.rs`). */
 export function bytes(count) {
   if (count === null || count === undefined) return '';
+  if (Math.round(count) < 1024) return `${Math.round(count)} B`;
+  let value = count / 1024;
   let unit = 0;
-  while (count >= 999.5 && unit < UNITS.length - 1) {
-    count /= 1000;
+  while (value >= 1023.95 && unit < UNITS.length - 1) {
+    value /= 1024;
     unit += 1;
   }
-  return `${unit > 0 && count < 9.95 ? count.toFixed(1) : Math.round(count)} ${UNITS[unit]}`;
+  return `${TENTHS.format(value)} ${UNITS[unit]}`;
 }
 
 /** `12345` → `12,345`; small fractions keep a digit. */

@@ -16,20 +16,12 @@ const SCRIPTED_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 
                                frame-ancestors 'none'";
 const STYLE: &str = include_str!("html.css");
 
-/// A number of bytes, in the units and with the digits of `bytes` in `format.js`.
+/// A number of bytes, as in all other texts.
 pub(crate) struct Size(pub(crate) u64);
 
 impl Display for Size {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const UNITS: [&str; 6] = ["B", "kB", "MB", "GB", "TB", "PB"];
-        let (mut count, mut unit) = (self.0 as f64, 0);
-        while count >= 999.5 && unit + 1 < UNITS.len() {
-            (count, unit) = (count / 1000.0, unit + 1);
-        }
-        match unit > 0 && count < 9.95 {
-            true => write!(f, "{count:.1} {}", UNITS[unit]),
-            false => write!(f, "{} {}", count.round(), UNITS[unit]),
-        }
+        f.write_str(&gossamer_proto::size::bytes(self.0))
     }
 }
 
