@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gossamer_actions::health::{Conversion, Summary};
+use gossamer_actions::health::{Conversion, Summary, Wording};
 use gossamer_client::best_informed;
 use gossamer_client::endpoints::{Endpoint, Endpoints, Reach, machine_host};
 use gossamer_proto::health::connected_reports;
@@ -76,6 +76,8 @@ struct Machine<'a> {
     id: u64,
     address: Option<&'a str>,
     name: Option<&'a str>,
+    /// What the web UI calls it: its name, unless that is missing or shared.
+    label: String,
     /// The URL of its page.
     http: Option<String>,
     role: &'static str,
@@ -199,6 +201,10 @@ fn machines(description: &Description, peer: Peer) -> Vec<Machine<'_>> {
         let parent = best_informed(description).filter(|best| best.leading).map(|leader| leader.id);
         all.push(Machine { role: "far", parent, space: None, ..known });
     }
+    let wording = Wording::of(description);
+    for machine in &mut all {
+        machine.label = wording.label(machine.id);
+    }
     all.sort_by_key(|machine| machine.id);
     all
 }
@@ -243,6 +249,7 @@ fn machine<'a>(
         id: report.id,
         address: Some(&report.control_addr),
         name: Some(report.host_name.as_str()).filter(|name| !name.is_empty()),
+        label: String::new(),
         http: page_url(report, peer),
         role: if leads { "leader" } else { role(report.id, voters) },
         alive: node.connected,

@@ -1,5 +1,6 @@
 //! Why a request is refused, as the page shows it.
 
+use gossamer_actions::text::web_ui::replace_commands;
 use gossamer_client::mount::MountError;
 use gossamer_client::parts::JoinError;
 use gossamer_client::programs::SetupError;
@@ -98,7 +99,7 @@ impl Refusal {
 
     /// Logs the refusal. The answer is a page for a browser that would show the answer. Programs get JSON or, for a link, plain text.
     pub(crate) fn answer_to(mut self, call: &Call) -> Response<Body> {
-        self.message = LoggedRequest(&call.parts).report(self.status, self.message);
+        self.message = replace_commands(&LoggedRequest(&call.parts).report(self.status, self.message));
         let is_shown = text(&call.parts.headers, ACCEPT)
             .is_some_and(|types| types.starts_with("text/html,") || types == "text/html");
         let mut response = match call.parts.uri.path() {
@@ -120,7 +121,7 @@ impl Refusal {
             RefusalKind::Exists | RefusalKind::Invalid => "This address does not work",
             RefusalKind::Busy | RefusalKind::Unavailable => "Try again later",
         };
-        let mut markup = format!(r#"<p class="cause">{}</p>"#, Escaped(&self.message));
+        let mut markup = format!(r#"<p class="cause">{}</p>"#, mark_code(&self.message));
         if !path.starts_with("/share/") && self.status != StatusCode::MISDIRECTED_REQUEST {
             let top = "../".repeat(path.matches('/').skip(1).count());
             let view = Escaped(if path.starts_with("/files/") { path } else { "/" });
@@ -128,6 +129,19 @@ impl Refusal {
         }
         html::page(title, markup)
     }
+}
+
+/// Escapes a message, and marks what it has between backticks as code.
+fn mark_code(message: &str) -> String {
+    let mut markup = String::new();
+    let mut rest = message;
+    while let Some((before, tail)) = rest.split_once('`')
+        && let Some((code, after)) = tail.split_once('`')
+    {
+        markup += &format!("{}<code>{}</code>", Escaped(before), Escaped(code));
+        rest = after;
+    }
+    format!("{markup}{}", Escaped(rest))
 }
 
 /// Errors of the client library say what kind they are.

@@ -1,5 +1,6 @@
 //! Tests of what status says of clusters in all conditions, and that it fits a screen.
 
+use gossamer_actions::health::{Remedy, Summary};
 use gossamer_proto::v1::{
     Barred, Description, FolderReport, Former, NodeReport, NodeState, Redundancy, ShareReport,
 };
@@ -69,15 +70,22 @@ fn spread_files_are_not_on_each_node_without_a_leader() {
 #[test]
 fn on_the_page() {
     let of = |description: &Description| {
-        let health = gossamer_actions::health::Summary::of(description);
+        let health = Summary::of(description);
         let state = serde_json::to_value(health.state).unwrap();
         format!("{}: {}. {}", state.as_str().unwrap(), health.sentence, health.advice)
     };
     let mut lab = cluster(3);
     assert_eq!(of(&lab), "good: Files are safe; the cluster can lose 1 more machine. ");
     lab.nodes[2].connected = false;
-    let dead = "bad: Node 3 does not respond. Files are safe; the cluster can lose no further machine. This voter was last seen ";
+    report(&mut lab, 3).host_name = "pc3".to_owned();
+    let dead = "bad: pc3 does not respond. Files are safe; the cluster can lose no further machine. It was last seen ";
     assert!(of(&lab).starts_with(dead), "{}", of(&lab));
+    assert!(
+        of(&lab).ends_with("if it is permanently lost, add a new machine, then remove this one"),
+        "{}",
+        of(&lab)
+    );
+    assert_eq!(Summary::of(&lab).remedies, [Remedy::Machines]);
     lab.nodes[1].connected = false;
     report(&mut lab, 1).leading = false;
     let down =
@@ -94,11 +102,14 @@ fn safety() {
     report(&mut lab, 1).folders = vec![folder];
     let text = "files are on one disk; add a backup or a second machine";
     assert!(lines(&Status::of(&lab, false), false).contains(&format!("  safety    {text}")));
-    assert_eq!(gossamer_actions::health::Summary::of(&lab).facts[0], format!("Safety: {text}"));
+    assert_eq!(Summary::of(&lab).facts[0], format!("Safety: {text}"));
     report(&mut lab, 1).folder_created_ms = 1;
     report(&mut lab, 1).stored_bytes = GIB;
     first(&lab, "lab: fine; can lose 0 more machines; check: files are on one disk");
     assert!(!lines(&Status::of(&lab, false), false).concat().contains("safety"));
+    let summary = Summary::of(&lab);
+    assert!(summary.advice.ends_with("add a backup, or a second machine"), "{summary:?}");
+    assert_eq!(summary.remedies, [Remedy::AddBackup]);
 }
 
 /// A long warning does not make the first line wider than the screen.

@@ -16,6 +16,8 @@ fn ports() {
     clients.up(&["h2", "h3"]);
     clients.wait_voters("h4", 3);
     let all_show = |concern: &str, is_fine: bool| {
+        // The web UI has the machine's name in place of the node.
+        let without_node = concern.split(" on node ").next().unwrap();
         let (code, state) = if is_fine { ("200 OK", "warning") } else { ("503 Service", "bad") };
         let shows = |path, parts: &[&str]| {
             let answer = lab.http_get("h2", path).to_lowercase();
@@ -26,7 +28,7 @@ fn ports() {
             (status["concerns"].to_string().contains(concern)
                 && status["healthy"] == is_fine
                 && shows("/readyz?verbose", &[code, concern])
-                && shows("/api/cluster", &[&format!(r#""state":"{state}""#), concern])
+                && shows("/api/cluster", &[&format!(r#""state":"{state}""#), without_node])
                 && shows("/metrics", &[&format!("gossamer_cluster_healthy {}", u8::from(is_fine))]))
             .then_some(())
         });

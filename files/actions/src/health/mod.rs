@@ -3,8 +3,10 @@
 mod conversion;
 mod encryption;
 mod history;
+mod remedy;
 mod space;
 mod summary;
+mod wording;
 
 pub use conversion::Conversion;
 pub use encryption::EncryptedFolders;
@@ -12,9 +14,11 @@ use gossamer_proto::health::{About, Health};
 use gossamer_proto::report::outage::Outage;
 use gossamer_proto::v1::Description;
 pub use history::History;
+pub use remedy::Remedy;
 use serde::Serialize;
 pub use space::Space;
 pub use summary::Summary;
+pub use wording::Wording;
 
 /// How worried a reader should be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]

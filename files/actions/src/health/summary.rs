@@ -1,4 +1,4 @@
-//! The status for the page of a machine, whose readers need not know the words of the command line.
+//! The status for the web UI, whose readers need not know the words of the command line.
 
 use gossamer_proto::health::{Health, connected_reports};
 use gossamer_proto::report::backup::JobStatus;
@@ -8,7 +8,8 @@ use gossamer_proto::report::outage::{Outage, best_informed};
 use gossamer_proto::v1::Description;
 use serde::Serialize;
 
-use super::{Grade, History, Space};
+use super::wording::capitalize;
+use super::{Grade, History, Remedy, Space, Wording};
 
 /// Whether everything is fine in one sentence, and the most pressing advice.
 #[derive(Clone, Debug, Serialize)]
@@ -21,6 +22,10 @@ pub struct Summary {
     pub advice: String,
     /// Further problems and warnings, each with what to do.
     pub more: Vec<String>,
+    /// Where the problems and warnings can be mended, the most pressing first.
+    pub remedies: Vec<Remedy>,
+    /// Whether there is a backup job, however it fares.
+    pub has_backup: bool,
     /// Lines about what protects the files and what can be brought back, such as how far undo reaches.
     pub facts: Vec<String>,
     /// How many more machines may fail.
@@ -32,6 +37,7 @@ impl Summary {
     /// Sums up a cluster.
     pub fn of(description: &Description) -> Summary {
         let health = Health::of(description);
+        let wording = Wording::of(description);
         let advice = match (health.leader, health.concerns.first()) {
             (None, concern) => {
                 let outage = health.outage.as_ref().and_then(Outage::advice);
@@ -46,10 +52,12 @@ impl Summary {
         let others = health.concerns.iter().skip(usize::from(health.leader.is_some()));
         Summary {
             state: Grade::of(description, &health),
-            sentence: sentence(description, &health),
-            advice: capital(&advice),
-            more: others.map(|concern| capital(&concern.to_string())).collect(),
-            facts: facts(description, &health),
+            sentence: sentence(description, &health, &wording),
+            advice: wording.sentence(&advice),
+            more: others.map(|concern| wording.sentence(&concern.to_string())).collect(),
+            remedies: Remedy::list(description, &health),
+            has_backup: !JobStatus::all(description).is_empty(),
+            facts: facts(description, &health).iter().map(|fact| wording.sentence(fact)).collect(),
             can_lose: health.tolerates,
         }
     }
@@ -63,13 +71,13 @@ fn facts(description: &Description, health: &Health) -> Vec<String> {
     safety
         .chain(space.iter().flat_map(|space| space.facts(&names, false)))
         .chain(History::of(best, health.leader).facts(false))
-        .map(|(label, text)| format!("{}: {text}", capital(label)))
+        .map(|(label, text)| format!("{label}: {text}"))
         .chain(FarReplica::all(description).iter().map(|it| format!("Far replica: {}", it.line(&names))))
         .chain(JobStatus::all(description).iter().map(|job| format!("Backup: {}", job.line())))
         .collect()
 }
 
-fn sentence(description: &Description, health: &Health) -> String {
+fn sentence(description: &Description, health: &Health, wording: &Wording) -> String {
     let here = health.voters_heard;
     let all = best_informed(description).map_or(0, |best| best.voters.len());
     if health.leader.is_none() && health.is_incomplete {
@@ -77,16 +85,16 @@ fn sentence(description: &Description, health: &Health) -> String {
     }
     if health.leader.is_none() {
         let why = health.outage.as_ref().map(Outage::sentence).unwrap_or_default();
-        return format!("Files cannot be read or written now: {why}");
+        return wording.sentence(&format!("files cannot be read or written now: {why}"));
     }
     let wrong = health.concerns.first().filter(|_| !health.is_healthy);
-    let wrong = wrong.map_or_else(String::new, |concern| format!("{}. ", concern.what));
+    let wrong = wrong.map_or_else(String::new, |concern| format!("{}. ", wording.sentence(&concern.what)));
     let missing_chunks: u64 = connected_reports(description).map(|report| report.endangered_chunks()).sum();
     let is_unpaired =
         all == 1 && best_informed(description).is_some_and(|best| best.paired_partner().is_none());
     let files =
         match (missing_chunks, health.safety.as_ref().map(|safety| safety.machines + safety.far.len())) {
-            (0, Some(1)) => "files are on one machine only",
+            (0, Some(1)) => return format!("{wrong}Files are on one machine only"),
             (0, _) if is_unpaired && !health.is_healthy => "some files may have only one copy",
             (0, _) => "files are safe",
             _ => "some files have too few copies",
@@ -96,11 +104,5 @@ fn sentence(description: &Description, health: &Health) -> String {
         1 => "1 more machine".to_owned(),
         more => format!("{more} more machines"),
     };
-    format!("{}{}; the cluster can lose {loss}", capital(&wrong), capital(files))
-}
-
-/// The text with a capital letter at its beginning.
-fn capital(text: &str) -> String {
-    let mut letters = text.chars();
-    letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
+    format!("{wrong}{}; the cluster can lose {loss}", capitalize(files))
 }

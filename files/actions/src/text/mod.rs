@@ -1,6 +1,7 @@
-//! Names, sizes and durations, as people type and read them.
+//! Names, sizes, durations and messages, as people type and read them.
 
 pub mod name;
 pub mod number;
 pub mod size;
 pub mod spelling;
+pub mod web_ui;
