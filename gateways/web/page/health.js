@@ -7,6 +7,9 @@ import { ask, ROOT } from './api.js';
 
 const EVERY_MS = 1000;
 
+/** A hidden tab needs the state only for its title and icon, and to move its uploads away from a dead machine. */
+const HIDDEN_EVERY_MS = 15_000;
+
 /** Longest wait for one machine, in ms: a dead one has to show within 3 s. */
 const ANSWER_MS = 1500;
 
@@ -34,8 +37,21 @@ export async function start() {
     const began = performance.now();
     await look();
     for (const listener of listeners) listener();
-    await new Promise((resolve) => { setTimeout(resolve, EVERY_MS - Math.min(EVERY_MS - 100, performance.now() - began)); });
+    await pause(document.hidden ? HIDDEN_EVERY_MS : Math.max(100, began + EVERY_MS - performance.now()));
   }
+}
+
+/** Waits this long, or until the tab is shown or hidden. */
+function pause(ms) {
+  return new Promise((resolve) => {
+    const end = () => {
+      clearTimeout(timer);
+      document.removeEventListener('visibilitychange', end);
+      resolve();
+    };
+    const timer = setTimeout(end, ms);
+    document.addEventListener('visibilitychange', end);
+  });
 }
 
 async function look() {
@@ -57,21 +73,10 @@ async function look() {
   if (found.base !== counted) counters.clear();
   counted = found.base;
   now.cluster = found.cluster;
-  name(found.cluster.machines);
+  // A machine with an older program sends no labels.
+  for (const machine of found.cluster.machines) machine.label ??= machine.name ?? machine.address ?? 'not heard yet';
   if (found.base === '') now.home = found.cluster.self ?? byAddress(found.cluster);
   for (const machine of found.cluster.machines) count(machine);
-}
-
-/**
- * Labels machines with their names. A machine whose name is missing or not unique gets its address, with the port if the address is shared.
- */
-function name(machines) {
-  const host = ({ address }) => address?.replace(/:\d+$/, '');
-  for (const machine of machines) {
-    const shares = (part) => machines.some((other) => other !== machine && part(other) === part(machine));
-    const own = shares((other) => other.name) ? null : machine.name;
-    machine.label = own || (shares(host) ? machine.address : host(machine)) || 'not heard yet';
-  }
 }
 
 /**

@@ -17,9 +17,9 @@ const MOVING = 14;
 
 const ROLES = { leader: 'leads', voter: 'votes', replica: 'replica', far: 'far replica', relay: 'relay' };
 
-/** A machine's node id, by which messages and the command line name it, and its role. */
+/** A machine's role in a word or two. */
 export function role(machine) {
-  return `node ${machine.id}, ${ROLES[machine.role] ?? machine.role}`;
+  return ROLES[machine.role] ?? machine.role;
 }
 
 /** A machine's state in a few words, for the drawing and for the table. */
