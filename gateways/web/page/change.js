@@ -97,6 +97,7 @@ export function change({ act, ...question }, done) {
   let sent = false;
   const asked = ask({
     ...question,
+    cancellable: true,
     act: (_, dialog, signal) => act((path, body) => {
       sent = true;
       return request('POST', path, body, { timeout: CHANGE_MS, signal });

@@ -1,12 +1,11 @@
-/** The first page: the machines, the applications, the last hour, and the sign-in form for users who are signed out. */
+/** The first page: the first steps, the machines, the last hour, and the sign-in form for users who are signed out. */
 
 import { ask } from './api.js';
-import { followApplications } from './applications.js';
 import { el, say } from './elements.js';
+import { showFirstSteps } from './first-steps.js';
 import { bytes, counted, number } from './format.js';
 import { graphs } from './graphs.js';
 import { follow, now, rate } from './health.js';
-import { addMachine } from './join.js';
 import { showRelays } from './relays.js';
 import { signInPanel, session } from './session.js';
 import { condition, draw, fullness, role } from './threads.js';
@@ -24,20 +23,19 @@ export function show(main) {
   const drawing = el('div', {});
   const shares = el('p.soft', { hidden: true });
   const relays = el('div.relays', {});
-  const applications = el('section', { hidden: true, 'aria-label': 'Applications' });
   const rows = el('tbody', {});
   const hour = el('div.graphs', {}, el('p.soft', {}, 'Reading the last hour …'));
   const heads = ['Machine', 'Role', 'State', 'Disk', 'Requests', 'Clients'];
   const table = el('details.figures', {}, el('summary', {}, 'Show the machines as a table'),
     el('div.wide', { tabindex: '0', role: 'region', 'aria-label': 'Machines' }, el('table', {}, el('thead', {}, el('tr', {}, heads.map((head) => el('th', { scope: 'col' }, head)))), rows)));
-  const add = session.is_owner && session.signed_in && !session.open && el('button', { type: 'button', onclick: addMachine }, 'Add a machine');
+  const add = session.is_owner && session.signed_in && !session.open && el('a.button', { href: '#/machines/add' }, 'Add a machine');
   const signedOut = !session.signed_in;
   // A user who signs in here wants to see files.
   if (signedOut) main.append(signInPanel(() => { location.hash = '#/files/'; }));
   main.classList.toggle('split', signedOut);
+  const endFirstSteps = !signedOut && session.is_administrator ? showFirstSteps(main) : null;
   main.append(
     el('section', { 'aria-labelledby': 'machines' }, el('div.heading', {}, el('h2', { id: 'machines' }, 'Machines'), add), totals, converting, drawing, shares, table, relays),
-    applications,
     el('section', { 'aria-labelledby': 'hour' }, el('h2', { id: 'hour' }, 'The last hour'),
       el('p.soft', {}, 'Throughput is the sum of all machines, including what they send to each other.'), hour));
 
@@ -47,7 +45,7 @@ export function show(main) {
     totals.replaceChildren(...sums(now.cluster).map(([value, label]) => el('li', {}, el('b', {}, value), ` ${label}`)));
     converting.hidden = !now.cluster.conversion;
     if (now.cluster.conversion) conversion.value = now.cluster.conversion.done_bytes / now.cluster.conversion.total_bytes;
-    if (machines.length) drawing.replaceChildren(draw(machines, Math.max(300, drawing.clientWidth)));
+    if (machines.length) drawing.replaceChildren(draw(machines, Math.max(280, drawing.clientWidth)));
     drawing.classList.toggle('stale', now.base === null);
     const server = machines.find((machine) => machine.id === now.cluster.shares?.machine);
     shares.hidden = !server;
@@ -63,7 +61,6 @@ export function show(main) {
   resized.observe(drawing.parentElement);
   table.addEventListener('toggle', update);
   const unfollow = follow(update);
-  const unfollowApplications = signedOut ? null : followApplications(applications);
 
   const past = async () => {
     try {
@@ -74,12 +71,12 @@ export function show(main) {
     } catch { /* the health above says what is wrong; the graphs stay as they were */ }
   };
   past();
-  const timer = setInterval(past, HISTORY_MS);
+  const timer = setInterval(() => { if (!document.hidden) past(); }, HISTORY_MS);
   return () => {
     main.classList.remove('split');
     resized.disconnect();
     unfollow();
-    unfollowApplications?.();
+    endFirstSteps?.();
     clearInterval(timer);
   };
 }

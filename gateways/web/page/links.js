@@ -73,7 +73,7 @@ export function linkTo(name) {
 export function describeLink({ name, until_ms: until, asleep, gone, suspended, has_password: hasPassword, maker, limit, used }) {
   return el('div', {}, el('b', {}, last(name)),
     el('p.soft', {}, [name, until && `until ${moment(until)}`, hasPassword && 'with a password', maker && `by ${maker}`].filter(Boolean).join(' · ')),
-    limit && el('p.soft', {}, `For uploads: ${bytes(used.bytes)} of ${(limit.bytes / GIB).toLocaleString('en')} GiB, ${used.files} of ${counted(limit.files, 'file')}.`),
+    limit && el('p.soft', {}, `For uploads: ${bytes(used.bytes)} of ${bytes(limit.bytes)}, ${used.files} of ${counted(limit.files, 'file')}.`),
     suspended && el('p.soft', {}, `Suspended: ${maker} no longer has the rights for this.`),
     asleep && el('p.soft', {}, 'Asleep: its file was deleted or moved. It works again if that file comes back.'),
     gone && el('p.soft', {}, name.endsWith('/') ? 'This folder is gone. The link will open the next one of this name.' : 'This file is gone.'));

@@ -4,30 +4,19 @@
  */
 
 import { signedOut } from './api.js';
-import * as cluster from './cluster.js';
-import { open } from './dialog.js';
-import { coded, el, say } from './elements.js';
+import { guardClicks } from './clicks.js';
+import { closeAll, open } from './dialog.js';
+import { coded, el, say, showError } from './elements.js';
 import { follow, isAtCluster, now, start } from './health.js';
-import { CHANGED, mayAnywhere, refresh, signInPanel, session, signOut } from './session.js';
+import { drawNavigation } from './navigation.js';
+import { drawRemedies } from './remedies.js';
+import { CHANGED, onSignOut, refresh, signInPanel, session, signOut } from './session.js';
+import { VIEWS } from './views.js';
 
 const $ = (id) => document.getElementById(id);
 
 /** The pause before the machine is asked again who is signed in, in ms. */
 const AGAIN_MS = 3000;
-
-/** Each view is loaded when it is first opened; `who` says whether the user may see it. One that is `unlisted` is not in the navigation. */
-const VIEWS = {
-  '': { title: 'Cluster', load: async () => cluster, who: () => true },
-  files: { title: 'Files', load: () => import('./files.js'), who: () => session.signed_in },
-  topics: { title: 'Topics', load: () => import('./topics.js'), who: () => session.signed_in },
-  keys: { title: 'Keys', load: () => import('./keys.js'), who: () => session.signed_in && mayAnywhere('own') },
-  connect: { title: 'Connect', load: () => import('./connect.js'), who: () => session.signed_in && !session.open },
-  alerts: { title: 'Alerts', load: () => import('./alerts.js'), who: () => session.signed_in && session.is_administrator },
-  settings: { title: 'Settings', load: () => import('./settings.js'), who: () => session.signed_in && session.is_administrator },
-  account: { title: 'Account', load: () => import('./account.js'), who: () => session.signed_in && !session.open },
-  invitation: { title: 'Invitation', load: () => import('./invitation.js'), who: () => true, unlisted: true },
-  'sign-in': { title: 'Sign in', load: () => import('./sign-in.js'), who: () => true, unlisted: true },
-};
 
 let view = null;
 let leave = () => {};
@@ -36,7 +25,7 @@ let turn = 0;
 /** Shows what the address names. A view that is open already gets only its new path. */
 async function route() {
   const [, name = '', path = ''] = /^#\/([^/?]*)\/?(.*)$/.exec(location.hash) ?? [];
-  const asked = VIEWS[name] ? name : '';
+  const asked = Object.hasOwn(VIEWS, name) ? name : '';
   // A suspended person would otherwise see only empty folders.
   const next = asked === 'files' && session.awaits_review ? 'account' : asked;
   if (next === view && leave.follow) return leave.follow(path);
@@ -81,9 +70,7 @@ function restart() {
 }
 
 function navigation() {
-  const links = Object.entries(VIEWS).filter(([, { who, unlisted }]) => who() && !unlisted).map(([name, { title }]) =>
-    el('a', { href: `#/${name}${name === 'files' ? '/' : ''}`, 'aria-current': name === view && 'page' }, title));
-  $('nav').replaceChildren(...links);
+  $('nav').replaceChildren(...drawNavigation(view));
   // A cluster without a token lets all users of its machine in, so the page needs no button to sign out.
   $('who').replaceChildren(...session.signed_in && !session.open
     ? [el('span.name', {}, session.name || 'owner'), el('button.quiet', { type: 'button', onclick: out }, 'Sign out')]
@@ -94,7 +81,7 @@ async function out() {
   try {
     await signOut();
   } catch (problem) {
-    open('You are still signed in', el('p.error', { role: 'alert' }, problem.message));
+    open('You are still signed in', showError(el('p.error', { role: 'alert' }), problem));
     return;
   }
   location.hash = '#/';
@@ -114,18 +101,13 @@ function health() {
     : answer.health.advice;
   document.body.dataset.health = state;
   say($('sentence'), sentence);
-  if ($('advice').dataset.text !== advice) {
-    $('advice').dataset.text = advice;
-    $('advice').replaceChildren(...coded(advice));
-  }
+  update($('advice'), advice ? coded(advice) : []);
   for (const [id, field] of [['concerns', 'more'], ['kept', 'facts']]) {
     // A machine with an older program sends no such list.
     const lines = base === null ? [] : answer.health[field] ?? [];
-    if ($(id).dataset.text !== lines.join()) {
-      $(id).dataset.text = lines.join();
-      $(id).replaceChildren(...lines.map((line) => el('li', {}, coded(line))));
-    }
+    update($(id), lines.map((line) => el('li', {}, coded(line))));
   }
+  update($('remedies'), drawRemedies(base === null ? [] : answer.health.remedies ?? []));
   say($('cluster-name'), answer?.name || 'Gossamer');
   const label = `${state === 'good' ? '' : '⚠ '}${answer?.name || 'Gossamer'}${state === 'good' ? '' : `: ${sentence}`}`;
   if (document.title !== label) document.title = label;
@@ -135,12 +117,16 @@ function health() {
   elsewhere(answer, base, home);
 }
 
+/** Replaces the children only if they differ, so that neither a link vanishes under a click, nor a selection. */
+function update(element, children) {
+  const next = el('div', {}, children);
+  if (element.innerHTML !== next.innerHTML) element.replaceChildren(...next.childNodes);
+}
+
 /** Says that the machine that served this page does not answer, and leads to the pages of others. */
 function elsewhere(answer, base, home) {
   const line = $('elsewhere');
-  const next = el('p', {}, base === '' ? [] : base === null ? hidden(answer, home) : away(answer, base, home));
-  // The line is replaced only if it has changed, so that a link does not vanish under a click.
-  if (line.innerHTML !== next.innerHTML) line.replaceChildren(...next.childNodes);
+  update(line, base === '' ? [] : base === null ? hidden(answer, home) : away(answer, base, home));
   if (line.hidden === line.hasChildNodes()) line.hidden = !line.hidden;
 }
 
@@ -180,6 +166,10 @@ async function identify() {
 }
 
 signedOut.act = identify;
+onSignOut(closeAll);
+guardClicks();
+// The style keeps this much room below the content, so that the tray covers nothing that cannot be scrolled out from under it.
+new ResizeObserver(() => document.documentElement.style.setProperty('--tray', `${$('tray').offsetHeight}px`)).observe($('tray'));
 addEventListener('storage', ({ key }) => { if (key === CHANGED) identify(); });
 $('skip').addEventListener('click', () => $('main').focus());
 // A file that is dropped on a view that takes none would replace the page, and end its uploads.

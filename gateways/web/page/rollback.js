@@ -36,7 +36,7 @@ export async function rollBack(folder, { at, unix_ms }, changed) {
   const differences = await request('GET', `/api/rollback${query({ folder, at })}`, undefined, { timeout: ROLLBACK_MS });
   if (!Object.values(differences).some(Boolean)) throw new Error(`Nothing has changed in ${name} since then.`);
   ask({
-    title: `Roll ${name} back to ${second(unix_ms)}?`, button: 'Roll back', danger: true,
+    title: `Roll ${name} back to ${second(unix_ms)}?`, button: 'Roll back', danger: true, cancellable: true,
     content: [
       el('p', {}, describe(differences)),
       el('p', {}, 'A snapshot keeps the current state for at least three days. Close the programs that use this folder first.'),

@@ -103,7 +103,7 @@ export class Viewer {
    * @param {number} by
    */
   arrow(name, label, by) {
-    return el(`button.only-icon.${name}`, { type: 'button', 'aria-label': label, onclick: () => this.step(by) }, icon(name));
+    return el(`button.only-icon.${name}`, { type: 'button', 'aria-label': label, 'data-repeatable': true, onclick: () => this.step(by) }, icon(name));
   }
 
   /**

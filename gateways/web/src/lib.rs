@@ -8,6 +8,7 @@
 //! - `cookie`: how a browser keeps its session; `logins`: invitations, passwords and login sessions; `proxy`: reverse proxies
 //! - `revocable`: ends the requests that have begun under a former token
 //! - `cluster`, `history`: the current and past state of the cluster, for everybody; `trust`: its root certificates
+//! - `first_steps`: what a new cluster still needs
 //! - `files`: lists, reads, stores, moves and removes files; `uploads`: large ones in parts; `tickets`: one
 //!   file at any machine; `links`: a file or folder for somebody without a key
 //! - `names`: proposes names to the page; `opened`: the host that addresses for others get
@@ -38,6 +39,7 @@ mod connect;
 mod cookie;
 mod dav;
 mod files;
+mod first_steps;
 mod groups;
 mod guard;
 mod history;

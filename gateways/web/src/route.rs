@@ -33,7 +33,7 @@ use crate::refusal::{Refusal, RefusalKind};
 use crate::request_log::LoggedRequest;
 use crate::revocable::ForToken;
 use crate::session::Session;
-use crate::{access, alerts, applications, assets, groups, names};
+use crate::{access, alerts, applications, assets, first_steps, groups, names};
 use crate::{dav, websocket};
 
 /// A request without its body.
@@ -307,6 +307,7 @@ impl Page {
                 session.check_administrator().await?;
                 Box::pin(alerts::act(client, self.read_body(call, body).await?)).await
             }
+            ("GET", "/api/first-steps") => Box::pin(first_steps::show(self, session)).await,
             ("GET", "/api/applications") => applications::list(client).await,
             ("GET", "/api/settings") => self.settings(session).await,
             ("GET", "/api/access") => Box::pin(access::list(client, call.query("name"))).await,

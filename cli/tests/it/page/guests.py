@@ -96,7 +96,7 @@ def shows(page):
     shown(guest, "Download as ZIP")
     assert fits(guest) and fetched(guest.url.replace("https:", "http:")) == 401
     size = guest.get_by_role("link", name="<b>film.bin").locator("small").inner_text()
-    assert size == "18 MB", f"{size} is not in the units of the owner's page"
+    assert size == "17.0 MiB", f"{size} is not in the units of the owner's page"
     visit(page, "keys")
     links = page.get_by_role("region", name="Links").get_by_role("listitem")
     links.filter(has_text="For uploads").wait_for()

@@ -20,7 +20,7 @@ def signs_in(page):
     page.get_by_role("button", name="Upload files").wait_for()
     assert page.context.request.get(f"{MACHINES[0]}/api/files").status == 401, "the cookie alone is not enough"
     page.get_by_role("link", name="Cluster").click()
-    page.get_by_role("button", name="Add a machine").click()
+    page.get_by_role("link", name="Add a machine").click()
     page.get_by_label("The token").fill(token)
     page.keyboard.press("Enter")
     assert page.get_by_label("Command for the new machine").input_value() == f"GOSSAMER_TOKEN={token} gossamer up"
@@ -90,7 +90,7 @@ def settles(page, other):
     page.get_by_role("button", name="Remove phone").click()
     page.get_by_role("button", name="Remove", exact=True).click()
     shown(page, "nobody is notified")
-    page.get_by_role("link", name="Keys").click()
+    page.get_by_role("link", name="People").click()
     page.get_by_role("button", name="New key").click()
     page.get_by_label("For whom").fill("anna")
     page.get_by_label("Folder").fill("trips/")
@@ -120,7 +120,7 @@ def settles(page, other):
 def groups(page):
     """The owner makes a group, invites a person into it, and sees in a folder's menu that she has access."""
     gossamer("put", "dot.png", "taxes/2026/scan.png")
-    page.get_by_role("link", name="Keys").click()
+    page.get_by_role("link", name="People").click()
     page.get_by_role("button", name="New group").click()
     page.get_by_label("Name", exact=True).fill("Tax Office")
     page.get_by_role("button", name="Make the group").click()
@@ -139,7 +139,7 @@ def groups(page):
     page.get_by_role("button", name="Who has access").click()
     shown(page, "gossamer group leave tax-office dora")
     page.keyboard.press("Escape")
-    page.get_by_role("link", name="Keys").click()
+    page.get_by_role("link", name="People").click()
     page.get_by_role("button", name="Members of @tax-office").click()
     page.get_by_label("dora", exact=True).uncheck()
     page.get_by_role("button", name="Save").click()

@@ -27,7 +27,7 @@ def recovers(page):
     page.route("**/page/settings.js", lambda route: route.abort(), times=1)
     page.get_by_role("link", name="Settings").click()
     page.get_by_role("button", name="Try again").click()
-    page.get_by_label("scrub-rate").wait_for()
+    page.get_by_label("scrub-rate").first.wait_for(state="attached")
 
 
 def talks(page, other):
@@ -62,7 +62,7 @@ def types(page):
     page.set_viewport_size({"width": 360, "height": 700})
     for view in ("", "files/photos/", "topics", "keys", "settings"):
         page.goto(f"{MACHINES[0]}/#/{view}")
-        page.locator("main > :nth-child(2)").wait_for()
+        page.locator("main > :not(h1):visible").first.wait_for()
         assert page.evaluate("document.documentElement.scrollWidth") <= 360, view
     page.set_viewport_size({"width": 1280, "height": 800})
 

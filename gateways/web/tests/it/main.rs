@@ -10,6 +10,7 @@ mod cookies;
 mod daily;
 mod dav;
 mod files;
+mod first_steps;
 mod guests;
 mod links;
 mod logins;
