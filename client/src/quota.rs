@@ -25,7 +25,19 @@ impl Quotas<'_> {
         self.read(Buckets::WithQuota(true)).await
     }
 
-    /// The same for one bucket, whether or not it has a quota.
+    /// Lists the buckets that have current records, and in which this client has any right.
+    pub async fn list_filled(self) -> Result<BucketUsages, AskError> {
+        let mut all = self.read(Buckets::After(String::new())).await?;
+        while all.more {
+            let Some(last) = all.buckets.last() else { break };
+            let page = self.read(Buckets::After(last.name.clone())).await?;
+            all.more = page.more;
+            all.buckets.extend(page.buckets);
+        }
+        Ok(all)
+    }
+
+    /// Lists one bucket, whether or not it has a quota.
     pub async fn list_one(self, bucket: &str) -> Result<BucketUsages, AskError> {
         self.read(Buckets::Named(bucket.to_owned())).await
     }

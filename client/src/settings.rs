@@ -22,6 +22,8 @@ pub struct SettingInfo {
     pub is_set: bool,
     /// What [`Client::reset_setting`] gives a number, if the cluster tells.
     pub default_value: Option<u64>,
+    /// The value of a text setting while it is not set, if the cluster tells.
+    pub default_text: Option<String>,
 }
 
 impl SettingInfo {
@@ -57,12 +59,13 @@ impl Client {
     pub async fn settings(&self) -> Result<Vec<SettingInfo>, SettingsError> {
         let read = task::Kind::ReadSettings(ReadSettings {});
         let values: SettingValues = self.query("read the settings", read).await?;
-        let info = |SettingValue { key, value, set, text, default_value }| SettingInfo {
+        let info = |SettingValue { key, value, set, text, default_value, default_text }| SettingInfo {
             key,
             value,
             text,
             is_set: set,
             default_value,
+            default_text,
         };
         Ok(values.settings.into_iter().map(info).collect())
     }

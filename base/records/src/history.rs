@@ -5,6 +5,7 @@
 use std::fmt;
 use std::ops::{AddAssign, SubAssign};
 
+use crate::limits::CHUNK_BYTES;
 use crate::v1::{self, HistoryRefusal};
 
 /// Milliseconds in a minute.
@@ -89,6 +90,11 @@ pub fn excess_bytes(total: u64, free: u64, reserve: u64) -> u64 {
 /// Returns the bucket of a name, without the slash.
 pub fn bucket_of(name: &str) -> &str {
     name.split_once('/').map_or(name, |(bucket, _)| bucket)
+}
+
+/// What old records count against the setting `keep-rows`. Each has its own row, one in a queue, and a reference to each of its chunks.
+pub fn count_undo_rows(usage: v1::Usage) -> u64 {
+    3 * usage.records + usage.bytes / CHUNK_BYTES as u64
 }
 
 /// Whether a snapshot may have this name.

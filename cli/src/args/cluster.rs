@@ -230,7 +230,7 @@ pub(crate) enum ConfigAction {
         key: String,
         /// A number, word, duration (90s, 5m) or address; for registry-key, a file with the key. An empty value unsets an address or key, and `default` resets a number
         value: String,
-        /// Do not ask before lowering `copies` or `keep`, or before turning parity on
+        /// Do not ask before a change that can destroy data, lower safety or lock people out
         #[arg(long)]
         yes: bool,
     },

@@ -70,7 +70,7 @@ pub(crate) use pair::Pair;
 pub(crate) use people::{Access, AdminAction, Connect, Connected, GroupAction, Invite, SessionAction};
 pub(crate) use people_command::PeopleCommand;
 pub(crate) use provider::{ProviderAction, SetProvider};
-pub(crate) use quota::{QuotaAction, QuotaLimit};
+pub(crate) use quota::QuotaAction;
 pub(crate) use snapshot_schedule::{ScheduleAction, ScheduleOptions};
 pub(crate) use subscriptions::{Hook, HookAction, Mirror, MirrorAction};
 pub(crate) use topics::{Chat, Pub, Sub};

@@ -1,9 +1,7 @@
 //! The commands of `gossamer quota`.
 
 use clap::{ArgGroup, Subcommand};
-use gossamer_proto::input::typed;
-
-use super::number;
+use gossamer_actions::quota::QuotaLimit;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum QuotaAction {
@@ -18,11 +16,14 @@ pub(crate) enum QuotaAction {
         /// The bucket; it does not have to exist yet
         bucket: String,
         /// Maximum size, e.g. 500GiB, or off
-        #[arg(long, value_name = "SIZE", group = "limits", value_parser = size)]
+        #[arg(long, value_name = "SIZE", group = "limits", value_parser = QuotaLimit::parse_size)]
         size: Option<QuotaLimit>,
         /// Maximum number of files, or off
-        #[arg(long, value_name = "N", group = "limits", value_parser = files)]
+        #[arg(long, value_name = "N", group = "limits", value_parser = QuotaLimit::parse_files)]
         files: Option<QuotaLimit>,
+        /// Do not ask if the bucket would be full at once
+        #[arg(long)]
+        yes: bool,
     },
     /// List the quotas, and how much of each is used
     #[command(after_help = "Examples:\n  gossamer quota ls\n  gossamer quota ls camera/")]
@@ -37,30 +38,4 @@ pub(crate) enum QuotaAction {
         #[arg(value_name = "BUCKET", required = true)]
         buckets: Vec<String>,
     },
-}
-
-/// One limit of a quota, as it was typed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum QuotaLimit {
-    Off,
-    At(u64),
-}
-
-fn size(given: &str) -> Result<QuotaLimit, String> {
-    read_limit(given, number::size)
-}
-
-fn files(given: &str) -> Result<QuotaLimit, String> {
-    read_limit(given, |given| typed::digits(given).ok_or_else(|| "not a number; write 100000".to_owned()))
-}
-
-/// Refuses 0, which means no limit in some programs and no room in others.
-fn read_limit(given: &str, read: fn(&str) -> Result<u64, String>) -> Result<QuotaLimit, String> {
-    if given.eq_ignore_ascii_case("off") {
-        return Ok(QuotaLimit::Off);
-    }
-    match read(given)? {
-        0 => Err("a limit is at least 1; write off for none".to_owned()),
-        limit => Ok(QuotaLimit::At(limit)),
-    }
 }

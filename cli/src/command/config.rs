@@ -1,15 +1,16 @@
 //! `gossamer config`: settings of the whole cluster.
 
+use gossamer_actions::Consequences;
 pub(super) use gossamer_actions::settings::shown;
-use gossamer_actions::settings::{self, Row};
-use gossamer_client::{Client, SettingInfo};
+use gossamer_actions::settings::{self, Change, Row};
+use gossamer_client::{Client, Kind, SettingInfo};
 use gossamer_proto::input::typed;
 use gossamer_proto::level::{self, Wish};
 use gossamer_proto::setting::{Setting, TextSetting};
 use gossamer_registry::without_password;
 
-use super::history::keep;
-use super::{client, copies, exposure, own_client};
+use super::consent::Consent;
+use super::{client, exposure, own_client};
 use crate::args::{Common, Config, ConfigAction};
 use crate::failure::{Failure, usage};
 use crate::show::{self, table};
@@ -59,7 +60,7 @@ async fn set(common: &Common, key: &str, value: &str, yes: bool) -> Result<(), F
         return set_level(common, value).await;
     }
     if let Some(setting) = TextSetting::of_key(key) {
-        return set_text(common, setting, value).await;
+        return set_text(common, setting, value, yes).await;
     }
     let setting = Setting::of_key(key).map_err(usage)?;
     if value == DEFAULT {
@@ -67,38 +68,42 @@ async fn set(common: &Common, key: &str, value: &str, yes: bool) -> Result<(), F
     }
     let number = settings::parse_number(setting, value)?;
     let client = client(common).await?;
-    if setting == Setting::Keep && !yes {
-        keep::confirm_for_cluster(&client, number).await?;
-    }
-    let consequences = match setting {
-        Setting::Copies => copies::confirm_change(common, &client, number, yes).await?,
-        _ => Vec::new(),
-    };
-    client.configure(key, number).await?;
-    consequences.iter().for_each(|line| show::tell!("{line}"));
+    confirm_and_apply(common, &client, &Change::Number(setting, number), yes).await?;
     let info = SettingInfo {
         key: key.to_owned(),
         value: number,
         text: String::new(),
         is_set: true,
         default_value: None,
+        default_text: None,
     };
     print_changed(common, &Row::of(info))
 }
 
 async fn reset(common: &Common, setting: Setting, yes: bool) -> Result<(), Failure> {
     let client = client(common).await?;
-    if setting == Setting::Keep && !yes {
-        let default_ms = read_one(&client, setting).await?.default_value;
-        keep::confirm_for_cluster(&client, default_ms.unwrap_or_else(|| setting.default_value())).await?;
-    }
-    let consequences = match setting {
-        Setting::Copies => copies::confirm_change(common, &client, setting.default_value(), yes).await?,
-        _ => Vec::new(),
-    };
-    client.reset_setting(setting).await?;
-    consequences.iter().for_each(|line| show::tell!("{line}"));
+    confirm_and_apply(common, &client, &Change::Reset(setting), yes).await?;
     print_changed(common, &Row::of(read_one(&client, setting).await?))
+}
+
+/// Only `copies` stops a script, which has to add `--yes`.
+async fn confirm_and_apply(
+    common: &Common,
+    client: &Client,
+    change: &Change,
+    yes: bool,
+) -> Result<(), Failure> {
+    let consent = if change.key() == Setting::Copies.key() { Consent::Required } else { Consent::OnTerminal };
+    let consent = consent.unless_given(yes);
+    let consequences = match Box::pin(change.assess(client)).await {
+        // The leader decides whether the change is possible, and says why not.
+        Err(error) if error.kind == Kind::Refused && consent != Consent::Required => Consequences::default(),
+        assessed => assessed?,
+    };
+    let untold = consent.obtain(consequences).await?;
+    Box::pin(change.apply(client)).await?;
+    untold.tell(common);
+    Ok(())
 }
 
 async fn read_one(client: &Client, setting: Setting) -> Result<SettingInfo, Failure> {
@@ -106,10 +111,10 @@ async fn read_one(client: &Client, setting: Setting) -> Result<SettingInfo, Fail
     info.ok_or_else(|| usage(format!("this cluster does not know {} yet", setting.key())))
 }
 
-async fn set_text(common: &Common, setting: TextSetting, value: &str) -> Result<(), Failure> {
+async fn set_text(common: &Common, setting: TextSetting, value: &str, yes: bool) -> Result<(), Failure> {
     let text = settings::parse_text(setting, value)?;
     let client = own_client(common).await?;
-    client.configure_text(setting, &text).await?;
+    confirm_and_apply(common, &client, &Change::Text(setting, text.clone()), yes).await?;
     Box::pin(exposure::tell_effect(&client, setting)).await;
     if setting == TextSetting::Registry && !text.is_empty() && !common.quiet {
         show::tell!("What linked clusters may do here is set by `gossamer key grant @guests --read FOLDER/`");
@@ -126,8 +131,14 @@ async fn set_text(common: &Common, setting: TextSetting, value: &str) -> Result<
         }
     }
     let (key, is_set) = (setting.key().to_owned(), !text.is_empty());
-    let row =
-        Row::of(SettingInfo { key, value: 0, text: without_password(&text), is_set, default_value: None });
+    let row = Row::of(SettingInfo {
+        key,
+        value: 0,
+        text: without_password(&text),
+        is_set,
+        default_value: None,
+        default_text: None,
+    });
     print_changed(common, &row)
 }
 

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use gossamer_actions::settings::CopiesChange;
 use gossamer_client::{Client, DrainProgress};
 use gossamer_proto::health::connected_reports;
 use gossamer_proto::limits::{CLIENT_PATIENCE, RPC};
@@ -25,24 +24,6 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 struct Drained {
     id: u64,
     drained: bool,
-}
-
-/// Tells what this value of the setting `copies` means, and asks the user. If `yes` is given or nothing gets less safe, returns those
-/// lines instead, to be told once the leader has accepted the change.
-pub(super) async fn confirm_change(
-    common: &Common,
-    client: &Client,
-    value: u64,
-    yes: bool,
-) -> Result<Vec<String>, Failure> {
-    let change = Box::pin(CopiesChange::plan(client, value)).await?;
-    let question = if yes { None } else { change.question()? };
-    let Some(question) = question else {
-        return Ok(if common.quiet { Vec::new() } else { change.consequences() });
-    };
-    change.consequences().iter().for_each(|line| tell!("{line}"));
-    question::confirm(&question).await?;
-    Ok(Vec::new())
 }
 
 /// Whether some content of large files is only on machines that do not answer.

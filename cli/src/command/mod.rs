@@ -13,6 +13,7 @@ mod chat;
 mod clusters;
 mod config;
 mod connect;
+mod consent;
 mod copies;
 mod cp;
 #[cfg(feature = "servers")]

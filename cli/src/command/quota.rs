@@ -1,12 +1,13 @@
 //! `gossamer quota set`, `ls` and `rm`
 
-use gossamer_actions::quota::Quota;
+use gossamer_actions::quota::{Quota, QuotaChange, QuotaLimit};
 use gossamer_client::quota::Quotas;
-use gossamer_proto::v1::{BucketUsages, SetQuota};
+use gossamer_proto::v1::BucketUsages;
 use serde::Serialize;
 
+use super::consent::Consent;
 use super::{bucket_name, client};
-use crate::args::{Common, QuotaAction, QuotaLimit};
+use crate::args::{Common, QuotaAction};
 use crate::failure::{Failure, REFUSED};
 use crate::failures::one_by_one;
 use crate::show::{self, size, table, tell};
@@ -19,7 +20,9 @@ struct Removed<'a> {
 
 pub(super) async fn run(common: &Common, action: QuotaAction) -> Result<(), Failure> {
     match action {
-        QuotaAction::Set { bucket, size, files } => set(common, &read_bucket(&bucket)?, size, files).await,
+        QuotaAction::Set { bucket, size, files, yes } => {
+            set(common, QuotaChange { bucket: &read_bucket(&bucket)?, bytes: size, files }, yes).await
+        }
         QuotaAction::Ls { bucket } => list(common, bucket.as_deref().map(read_bucket).transpose()?).await,
         QuotaAction::Rm { buckets } => remove(common, &buckets).await,
     }
@@ -29,22 +32,12 @@ fn read_bucket(given: &str) -> Result<String, Failure> {
     bucket_name(given, "a quota applies")
 }
 
-async fn set(
-    common: &Common,
-    bucket: &str,
-    bytes: Option<QuotaLimit>,
-    files: Option<QuotaLimit>,
-) -> Result<(), Failure> {
-    let number = |limit| if let Some(QuotaLimit::At(number)) = limit { Some(number) } else { None };
+async fn set(common: &Common, change: QuotaChange<'_>, yes: bool) -> Result<(), Failure> {
+    let bucket = change.bucket;
     let client = client(common).await?;
-    let change = SetQuota {
-        bucket: bucket.to_owned(),
-        bytes: number(bytes),
-        files: number(files),
-        lifts_bytes: bytes == Some(QuotaLimit::Off),
-        lifts_files: files == Some(QuotaLimit::Off),
-    };
-    Quotas(&client).set(change).await?;
+    let untold = Consent::OnTerminal.unless_given(yes).obtain(change.assess(&client).await?).await?;
+    change.apply(&client).await?;
+    untold.tell(common);
     let after = Quotas(&client).list_one(bucket).await?;
     if after.is_counted
         && !common.quiet
@@ -75,13 +68,8 @@ async fn remove(common: &Common, given: &[String]) -> Result<(), Failure> {
     let buckets: Vec<String> = given.iter().map(|given| read_bucket(given)).collect::<Result<_, _>>()?;
     let client = client(common).await?;
     let remove = async |bucket: &str| {
-        let change = SetQuota {
-            bucket: bucket.to_owned(),
-            lifts_bytes: true,
-            lifts_files: true,
-            ..SetQuota::default()
-        };
-        Ok(Quotas(&client).set(change).await?)
+        let change = QuotaChange { bucket, bytes: Some(QuotaLimit::Off), files: Some(QuotaLimit::Off) };
+        Ok(change.apply(&client).await?)
     };
     let say = |bucket: &str, ()| {
         show::unless_closed(if common.json {

@@ -29,7 +29,13 @@ impl Client {
 
     /// Drops what undo retains of a file, a folder, or with `""` of everything. Needs the right to own it.
     pub async fn purge(&self, scope: &str) -> Result<Purged, AskError> {
-        let mut purge = v1::Purge { scope: scope.to_owned(), upto: self.last_index().await?, after: None };
+        let upto = self.last_index().await?;
+        self.purge_upto(scope, upto).await
+    }
+
+    /// The same, but only for what was deleted or replaced up to this log entry: see [`Client::last_index`].
+    pub async fn purge_upto(&self, scope: &str, upto: u64) -> Result<Purged, AskError> {
+        let mut purge = v1::Purge { scope: scope.to_owned(), upto, after: None };
         let mut purged = Purged::default();
         loop {
             let step = self.change_history(

@@ -18,6 +18,7 @@ pub(super) fn settings(catalogue: &Catalogue, in_effect: &Settings) -> Answer {
         set: catalogue.set_to(setting).is_some(),
         text: String::new(),
         default_value: Some(setting.default_in(catalogue.founded_at())),
+        default_text: None,
     };
     let text = |setting: TextSetting| {
         let text = catalogue.text(setting);
@@ -28,7 +29,15 @@ pub(super) fn settings(catalogue: &Catalogue, in_effect: &Settings) -> Answer {
             Secrecy::Password => without_password(&text),
             Secrecy::Secret => String::new(),
         };
-        v1::SettingValue { key: setting.key().to_owned(), value: 0, set, text, default_value: None }
+        let default_text = Some(in_effect.default_of(setting).to_owned());
+        v1::SettingValue {
+            key: setting.key().to_owned(),
+            value: 0,
+            set,
+            text,
+            default_value: None,
+            default_text,
+        }
     };
     let settings = Setting::ALL.into_iter().map(number).chain(TextSetting::ALL.into_iter().map(text));
     Answer::Done(outcome::Kind::Settings(v1::SettingValues { settings: settings.collect() }))

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use gossamer_actions::retention::assess_bucket_period;
 use gossamer_client::folders::{Entries, Entry};
 use gossamer_client::history::{Bucket, SetBucket, Usage};
 use gossamer_client::{Client, Kind};
@@ -9,8 +10,9 @@ use gossamer_proto::history::bucket_of;
 use gossamer_proto::v1::{DefaultRetention, LockMode, Versioning};
 use serde::Serialize;
 
-use super::{keep, lock};
+use super::lock;
 use crate::args::{self, Common, Keep, Lock};
+use crate::command::consent::Consent;
 use crate::command::{bucket_name, client};
 use crate::failure::Failure;
 use crate::question;
@@ -53,12 +55,15 @@ pub(super) async fn run(common: &Common, args: args::Bucket) -> Result<(), Failu
         let time = lock::duration(default);
         question::confirm(&format!("lock each new version in {folder} for {time}, so that nobody can destroy it, not even with the token or on a full disk")).await?;
     }
-    match args.keep.filter(|_| !args.yes) {
-        Some(Keep::Ms(keep_ms)) => keep::confirm([&before], keep_ms).await?,
-        Some(Keep::Default) => keep::confirm([&before], before.default_keep_ms).await?,
-        None => {}
-    }
+    let keep_ms = match args.keep {
+        Some(Keep::Ms(keep_ms)) => keep_ms,
+        Some(Keep::Default) => before.default_keep_ms,
+        None => before.keep_ms,
+    };
+    let untold =
+        Consent::OnTerminal.unless_given(args.yes).obtain(assess_bucket_period(&before, keep_ms)).await?;
     client.set_bucket(change(&args, &before)).await?;
+    untold.tell(common);
     let after = client.bucket_history(name).await?;
     if args.lock == Some(Lock::Off) && after.history.locking.is_some() && !common.quiet {
         tell!(

@@ -2,11 +2,10 @@
 //!
 //! - [`undo`], [`rollback`], [`snapshot`], [`schedule`], [`purge`], [`bucket`]: one command each; [`ls`]: `ls --deleted` and `ls --versions`
 //! - [`view`]: `--at` and `--version` of the commands that read; [`lock`]: how object locks are shown; [`audit`]: rows of `audit`
-//! - [`keep`]: the question before undo is shortened; [`stranded`]: rights that do not come back with their files
+//! - [`stranded`]: rights that do not come back with their files
 
 pub(super) mod audit;
 mod bucket;
-pub(super) mod keep;
 pub(super) mod lock;
 pub(super) mod ls;
 mod purge;
@@ -19,13 +18,12 @@ pub(super) mod view;
 
 use futures_util::{StreamExt, TryStreamExt};
 use gossamer_client::folders::as_folder;
-use gossamer_client::history::{self, HistorySelection, ListHistory, ListedVersion, Usage};
+use gossamer_client::history::{self, HistorySelection, ListHistory, ListedVersion};
 use gossamer_client::{Client, Info, Kind};
 use gossamer_proto::name;
 
 use crate::args::{Common, History};
 use crate::failure::{FAILED, Failure};
-use crate::show::size;
 
 pub(super) async fn run(common: &Common, command: History) -> Result<(), Failure> {
     match command {
@@ -71,10 +69,4 @@ fn info(entry: &ListedVersion) -> Result<Info, Failure> {
 /// The name of a key. None for the token.
 fn author(by: &str) -> Option<&str> {
     Some(by).filter(|by| !by.is_empty())
-}
-
-/// A number of old records and their size, such as `3 versions (1.5 MiB)`.
-fn versions(usage: Usage) -> String {
-    let noun = if usage.records == 1 { "version" } else { "versions" };
-    format!("{} {noun} ({})", size::count(usage.records), size::bytes(usage.bytes))
 }

@@ -1,18 +1,20 @@
 //! `gossamer purge NAME…`: counts first, asks, then drops what undo retains.
 
 use futures_util::{StreamExt, TryStreamExt};
+use gossamer_actions::retention::assess_purge;
 use gossamer_client::Client;
 use gossamer_client::history::{self, HistorySelection, ListHistory, Purged, Usage};
 use gossamer_proto::v1::Retainer;
 use serde::Serialize;
 
-use super::{info, scopes, versions};
+use super::{info, scopes};
 use crate::args::{Common, Purge};
+use crate::command::consent::Consent;
 use crate::command::{client, full_entry, prefix};
 use crate::failure::{Failure, NOT_FOUND};
 use crate::failures::one_by_one;
-use crate::question;
 use crate::show::progress::Bar;
+use crate::show::size::versions;
 use crate::show::{self, tell};
 
 /// The result for one name in JSON. Fields are only ever added.
@@ -42,8 +44,7 @@ pub(super) async fn run(common: &Common, purge: Purge) -> Result<(), Failure> {
         for scope in &found {
             dropped += count(common, &client, scope).await?.dropped;
         }
-        question::confirm(&format!("drop {} of {} from undo", versions(dropped), prefix::first_of(&found)))
-            .await?;
+        Consent::Required.obtain(assess_purge(&prefix::first_of(&found), dropped)).await?.tell(common);
     }
     let each = async |scope: &str| match purge.dry_run {
         true => count(common, &client, scope).await,

@@ -1,48 +1,17 @@
 //! `gossamer snapshot schedule add`, `set`, `ls` and `rm`
 
+use gossamer_actions::retention::schedule::{self, Row, StoredSchedule, count_snapshots};
 use gossamer_actions::text::name::shown;
+use gossamer_client::Client;
 use gossamer_client::history::FolderSnapshot;
-use gossamer_client::{Client, Kind as ErrorKind};
-use gossamer_proto::schedule::{Retention, SnapshotSchedule, Timing};
-use gossamer_proto::v1::{RemoveSchedule, history_change::Kind};
-use serde::Serialize;
+use gossamer_proto::schedule::{SnapshotSchedule, Timing};
 
 use super::snapshot::Scope;
 use crate::args::{Common, ScheduleAction, ScheduleOptions};
 use crate::command::client;
+use crate::command::consent::Consent;
 use crate::failure::{Failure, NOT_FOUND, USAGE};
-use crate::question;
 use crate::show::{self, inform, size, table, tell};
-
-/// A schedule in JSON. Fields are only ever added.
-#[derive(Serialize)]
-struct Row<'a> {
-    name: &'a str,
-    folder: &'a str,
-    every_ms: u64,
-    time: Option<String>,
-    keep: Retention,
-    /// Number of the snapshots that belong to it.
-    snapshots: usize,
-    last_ms: Option<u64>,
-    /// None until the first snapshot, which is due at once.
-    next_ms: Option<u64>,
-}
-
-impl<'a> Row<'a> {
-    fn of(schedule: &'a SnapshotSchedule, snapshots: &[FolderSnapshot]) -> Self {
-        Row {
-            name: &schedule.name,
-            folder: shown(&schedule.folder),
-            every_ms: schedule.timing.every_ms,
-            time: schedule.timing.time.as_ref().map(ToString::to_string),
-            keep: schedule.retention,
-            snapshots: schedule.select_own(snapshots).count(),
-            last_ms: schedule.taken_ms,
-            next_ms: schedule.taken_ms.map(|_| schedule.next_ms()),
-        }
-    }
-}
 
 pub(super) async fn run(common: &Common, action: ScheduleAction) -> Result<(), Failure> {
     match action {
@@ -62,8 +31,7 @@ async fn add(common: &Common, name: String, scope: Scope, options: &ScheduleOpti
     let warning = scope.check(&client).await?;
     let schedule =
         SnapshotSchedule::new(name, scope.folder, timing.apply_to(Timing::USUAL), retention.apply_to(None));
-    let doing = format!("add the schedule {}", schedule.name);
-    client.change_schedule(doing, Kind::SetSchedule(schedule.to_command())).await?;
+    schedule::add(&client, &schedule).await?;
     inform!(common, "gossamer: {} takes snapshots {}{warning}", schedule.name, describe(&schedule));
     say(common, &schedule, &[])
 }
@@ -71,21 +39,15 @@ async fn add(common: &Common, name: String, scope: Scope, options: &ScheduleOpti
 async fn set(common: &Common, name: &str, options: &ScheduleOptions, yes: bool) -> Result<(), Failure> {
     let (timing, retention) = options.changes().map_err(|why| Failure::new(USAGE, why))?;
     let client = client(common).await?;
-    let (former, snapshots) = find(&client, name).await?;
-    let mut schedule = former.clone();
-    schedule.timing = timing.apply_to(former.timing.clone());
-    schedule.retention = retention.apply_to(Some(former.retention));
-    let dropped = schedule.find_surplus(&snapshots).len();
-    if dropped > 0 && !yes && !schedule.retention.covers(&former.retention) {
-        question::confirm(&format!("give up {} of {name}", count_snapshots(dropped))).await?;
-    }
-    if schedule != former {
-        client
-            .change_schedule(format!("change the schedule {name}"), Kind::SetSchedule(schedule.to_command()))
-            .await?;
-    }
+    let stored = find(&client, name).await?;
+    let mut schedule = stored.schedule.clone();
+    schedule.timing = timing.apply_to(stored.schedule.timing.clone());
+    schedule.retention = retention.apply_to(Some(stored.schedule.retention));
+    let untold = Consent::Required.unless_given(yes).obtain(stored.assess_change(&schedule)).await?;
+    stored.change(&client, &schedule).await?;
+    untold.tell(common);
     inform!(common, "gossamer: {name} takes snapshots {}", describe(&schedule));
-    say(common, &schedule, &snapshots)
+    say(common, &schedule, &stored.snapshots)
 }
 
 async fn list(common: &Common) -> Result<(), Failure> {
@@ -115,52 +77,32 @@ async fn list(common: &Common) -> Result<(), Failure> {
 
 async fn end(common: &Common, name: &str) -> Result<(), Failure> {
     let client = client(common).await?;
-    let (schedule, snapshots) = find(&client, name).await?;
-    remove(&client, &schedule).await?;
-    let count = schedule.select_own(&snapshots).count();
+    let stored = find(&client, name).await?;
+    stored.remove(&client).await?;
+    let count = stored.snapshots.len();
     if !common.quiet && count > 0 {
         tell!("gossamer: keeping {} of {name}; `gossamer snapshot rm` removes them", count_snapshots(count));
     }
-    say(common, &schedule, &snapshots)
+    say(common, &stored.schedule, &stored.snapshots)
 }
 
-/// The schedule ends last, so that an interrupted command can be repeated.
 async fn end_with_snapshots(common: &Common, name: &str, yes: bool) -> Result<(), Failure> {
     let client = client(common).await?;
-    let (schedule, snapshots) = find(&client, name).await?;
-    let count = schedule.select_own(&snapshots).count();
-    if !yes && count > 0 {
-        question::confirm(&format!("remove the schedule {name} and its {}", count_snapshots(count))).await?;
-    }
+    let consequences = find(&client, name).await?.assess_removal_with_snapshots();
+    let untold = Consent::Required.unless_given(yes).obtain(consequences).await?;
     // The question may have waited for long.
-    let (schedule, snapshots) = find(&client, name).await?;
-    for snapshot in schedule.select_own(&snapshots) {
-        match client.remove_snapshot(snapshot).await {
-            // The schedule has pruned it meanwhile.
-            Err(error) if error.kind() == ErrorKind::NotFound => {}
-            removed => removed?,
-        }
-    }
+    find(&client, name).await?.remove_snapshots(&client).await?;
+    untold.tell(common);
     end(common, name).await
 }
 
-async fn remove(client: &Client, schedule: &SnapshotSchedule) -> Result<(), Failure> {
-    let (name, folder) = (schedule.name.clone(), schedule.folder.clone());
-    let doing = format!("remove the schedule {name}");
-    Ok(client.change_schedule(doing, Kind::RemoveSchedule(RemoveSchedule { name, folder })).await?)
-}
-
-/// Returns a schedule, and all snapshots.
-async fn find(client: &Client, name: &str) -> Result<(SnapshotSchedule, Vec<FolderSnapshot>), Failure> {
-    let all = client.snapshots_with_schedules().await?;
-    let found = all.schedules.into_iter().map(SnapshotSchedule::from).find(|it| it.name == name);
-    let missing = || {
+async fn find(client: &Client, name: &str) -> Result<StoredSchedule, Failure> {
+    StoredSchedule::find(client, name).await?.ok_or_else(|| {
         Failure::new(
             NOT_FOUND,
             format!("{name}: no such schedule; `gossamer snapshot schedule ls` shows them"),
         )
-    };
-    Ok((found.ok_or_else(missing)?, all.snapshots))
+    })
 }
 
 fn say(common: &Common, schedule: &SnapshotSchedule, snapshots: &[FolderSnapshot]) -> Result<(), Failure> {
@@ -180,8 +122,4 @@ pub(super) fn describe(schedule: &SnapshotSchedule) -> String {
 fn describe_timing(timing: &Timing) -> String {
     let time = timing.time.as_ref().map(|time| format!(" at {time}"));
     size::retention(timing.every_ms) + &time.unwrap_or_default()
-}
-
-fn count_snapshots(count: usize) -> String {
-    format!("{count} snapshot{}", if count == 1 { "" } else { "s" })
 }

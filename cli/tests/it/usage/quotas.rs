@@ -60,6 +60,9 @@ fn from_set_to_rm() {
 
     cluster.run(&["quota", "set", "cam/", "--files", "off"]).ok();
     put("cam/d", 0).ok();
+    // A script is told the consequences, and not asked.
+    let told = cluster.run(&["quota", "set", "cam/", "--size", "1MiB"]).ok();
+    assert!(told.stderr.contains("cam/ uses 2.0 MiB, and may use 1.0 MiB"), "{told:?}");
     cluster.run(&["quota", "rm", "cam/"]).ok();
     cluster.run(&["quota", "rm", "cam/"]).fails(3, "no quota");
     put("cam/e", MIB).ok();

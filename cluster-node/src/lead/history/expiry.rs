@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use gossamer_proto::history::SHORT_TRIM_RECORDS;
-use gossamer_proto::limits::CHUNK_BYTES;
+use gossamer_proto::history::{SHORT_TRIM_RECORDS, count_undo_rows};
 use gossamer_proto::setting::Setting;
 use gossamer_proto::v1::{self, history_change::Kind};
 use tokio::time::Instant;
@@ -57,20 +56,15 @@ async fn propose_due(lead: &Lead, term: u64) -> Result<Duration, TrimError> {
 /// Returns the trim of the bucket with the most rows, if undo has too many.
 fn surplus(catalogue: &Catalogue) -> Result<Option<Kind>, BackendError> {
     let all = catalogue.retained().undo.unwrap_or_default();
-    let surplus = rows(all).saturating_sub(catalogue.setting(Setting::KeepRows));
+    let surplus = count_undo_rows(all).saturating_sub(catalogue.setting(Setting::KeepRows));
     if surplus == 0 {
         return Ok(None);
     }
     let buckets = catalogue.buckets("", usize::MAX)?.into_iter();
     let used = buckets.filter_map(|(name, bucket)| Some((name, bucket.retained?.undo?)));
-    Ok(used.max_by_key(|(_, usage)| rows(*usage)).map(|(name, usage)| {
-        let records = surplus.saturating_mul(usage.records).div_ceil(rows(usage).max(1));
+    Ok(used.max_by_key(|(_, usage)| count_undo_rows(*usage)).map(|(name, usage)| {
+        let records = surplus.saturating_mul(usage.records).div_ceil(count_undo_rows(usage).max(1));
         let step = SHORT_TRIM_RECORDS.max(records / SURPLUS_STEPS);
         early_trim(&name, v1::Usage { records: records.min(step), bytes: 0 })
     }))
-}
-
-/// Each record has its own row, one in a queue, and a reference to each of its chunks.
-fn rows(usage: v1::Usage) -> u64 {
-    3 * usage.records + usage.bytes / CHUNK_BYTES as u64
 }

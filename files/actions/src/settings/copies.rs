@@ -6,14 +6,13 @@
 use gossamer_client::{Client, Kind, best_informed, is_incomplete};
 use gossamer_proto::placement::{Copies, capacity_bytes, check_machines, for_uploads};
 use gossamer_proto::report::outage::replicas;
-use gossamer_proto::setting::Setting;
 use gossamer_proto::v1::{Description, Duty, NodeReport, PlacedNode};
 
 use crate::Error;
 use crate::text::size;
 
 /// A change of the setting `copies`, before it is made.
-pub struct CopiesChange {
+pub(super) struct CopiesChange {
     before: Copies,
     after: Copies,
     /// The machines on which large files can be placed.
@@ -27,12 +26,9 @@ pub struct CopiesChange {
 }
 
 impl CopiesChange {
-    /// Asks the cluster for its setting and its machines. `value` is a checked value of the setting.
-    pub async fn plan(client: &Client, value: u64) -> Result<CopiesChange, Error> {
-        let settings = client.settings().await.map_err(|error| Error::new(error.kind(), &error))?;
-        let present = settings.iter().find(|info| info.key == Setting::Copies.key());
-        let before = decode(present.map_or(0, |info| info.value))?;
-        Ok(CopiesChange::of(&client.describe().await?, before, decode(value)?))
+    /// Asks the cluster for its machines. `before` and `after` are values of the setting.
+    pub(super) async fn plan(client: &Client, before: u64, after: u64) -> Result<CopiesChange, Error> {
+        Ok(CopiesChange::of(&client.describe().await?, decode(before)?, decode(after)?))
     }
 
     fn of(description: &Description, before: Copies, after: Copies) -> CopiesChange {
@@ -53,7 +49,7 @@ impl CopiesChange {
     }
 
     /// What the user should know, one line each. Empty if nothing changes, or if the machines do not suffice.
-    pub fn consequences(&self) -> Vec<String> {
+    pub(super) fn consequences(&self) -> Vec<String> {
         if self.before == self.after || check_machines(self.after, &self.nodes).is_err() {
             return Vec::new();
         }
@@ -81,7 +77,7 @@ impl CopiesChange {
 
     /// What the user has to agree to. Nothing if the files stay whole and on at least as many machines. Fails instead of asking for a
     /// change that the machines rule out.
-    pub fn question(&self) -> Result<Option<String>, Error> {
+    pub(super) fn question(&self) -> Result<Option<String>, Error> {
         let fatal = self.after.survives().map_or(0, |machines| machines + 1);
         let what = match self.after {
             _ if self.before == self.after => return Ok(None),

@@ -69,6 +69,8 @@ pub struct FormField {
     pub value: String,
     /// The default, in the same form.
     pub default: String,
+    /// Whether no value is set.
+    pub is_default: bool,
     /// What it is for.
     pub help: &'static str,
     /// The possible values, if there is a fixed set.
@@ -102,7 +104,15 @@ impl FormField {
             }
         }
         let row = Row::of(info);
-        FormField { name: row.key, group, value: row.value, default, help: row.explanation, values }
+        FormField {
+            name: row.key,
+            group,
+            value: row.value,
+            default,
+            is_default: row.is_default,
+            help: row.explanation,
+            values,
+        }
     }
 }
 
@@ -120,6 +130,7 @@ mod tests {
                 text: String::new(),
                 is_set,
                 default_value: None,
+                default_text: None,
             };
             let field = FormField::of(info, &Settings::default());
             format!("{}: {} ({}) [{}]", field.group, field.value, field.default, field.values.join(" "))

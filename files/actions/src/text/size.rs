@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use gossamer_client::Modified;
 use gossamer_client::folders::Sum;
+use gossamer_client::history::Usage;
 pub use gossamer_client::json::{modified, time};
 use gossamer_proto::history::{DAY_MS, YEAR_MS};
 use gossamer_proto::input::date;
@@ -62,6 +63,12 @@ pub fn files(count: u64) -> String {
 /// A number of files and their size, such as `3 files (1.5 MiB)`.
 pub fn sum(sum: Sum) -> String {
     format!("{} ({})", files(sum.files), bytes(sum.bytes))
+}
+
+/// A number of old records and their size, such as `3 versions (1.5 MiB)`.
+pub fn versions(usage: Usage) -> String {
+    let noun = if usage.records == 1 { "version" } else { "versions" };
+    format!("{} {noun} ({})", count(usage.records), bytes(usage.bytes))
 }
 
 /// A modification time in whole seconds, for listings.
