@@ -7,6 +7,7 @@
 //! - [`folder`]: makes an empty one; [`other_name`]: what to call something whose name is taken
 //! - `names`: reads many names; `clash`: finds files that would have the name of a folder; [`condition`]: checks one for a dry run
 //! - [`health`], [`quota`], [`settings`], [`rights`]: the texts that people read about the cluster, and the input that they type
+//! - [`retention`]: undo periods, purges and the schedules of snapshots
 //! - [`access`]: who can do what in a place, why, and what ends it
 //! - [`alerts`]: adds, lists and tests their receivers, and mutes concerns
 //! - [`smb_setup`], [`webdav_setup`]: what a person is told with a new password for programs
@@ -34,6 +35,7 @@ pub mod other_name;
 mod outcome;
 pub mod quota;
 pub mod remove;
+pub mod retention;
 pub mod rights;
 pub mod rollback;
 pub mod settings;

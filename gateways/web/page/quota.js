@@ -29,17 +29,21 @@ export class QuotaLine {
     if (bucket !== this.bucket) this.element.replaceChildren();
     this.bucket = bucket;
     const answer = bucket && await ask('GET', `/api/quota${query({ name: bucket })}`).catch(() => null);
-    if (answer && bucket === this.bucket) this.element.replaceChildren(...(answer.quota ? draw(answer.quota) : []));
+    if (answer && bucket === this.bucket) this.element.replaceChildren(...(answer.quota ? drawQuota(answer.quota, `Quota of ${answer.quota.bucket}: `) : []));
   }
 }
 
-/** @param {Quota} quota */
-function draw({ bucket, max_bytes, max_files, used_bytes, used_files, state }) {
+/**
+ * A meter, and how much of each limit is used.
+ * @param {Quota} quota
+ * @param {string} [label] begins the text
+ */
+export function drawQuota({ max_bytes, max_files, used_bytes, used_files, state }, label = '') {
   const shares = [
     max_bytes && `${bytes(used_bytes)} of ${bytes(max_bytes)}`,
     max_files && `${number(used_files)} of ${counted(max_files, 'file')}`,
   ];
   const value = Math.max(max_bytes ? used_bytes / max_bytes : 0, max_files ? used_files / max_files : 0);
-  const text = `Quota of ${bucket}: ${shares.filter(Boolean).join(' and ')} used.`;
+  const text = `${label}${shares.filter(Boolean).join(' and ')} used.`;
   return [el('meter', { value, high: 0.9, 'aria-hidden': 'true' }), text, state === 'ok' ? '' : el('b', {}, ` It is ${state}.`)];
 }

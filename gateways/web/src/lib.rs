@@ -13,7 +13,7 @@
 //!   file at any machine; `links`: a file or folder for somebody without a key
 //! - `names`: proposes names to the page; `opened`: the host that addresses for others get
 //! - `websocket`: hands MQTT clients to the machine's broker; `dav`: hands WebDAV to its gateway
-//! - `access`, `alerts`, `applications`, `topics`, `settings`, `keys`, `groups`, `connect`, `join`, `qr`: the rest
+//! - `access`, `alerts`, `applications`, `topics`, `settings`, `storage`, `keys`, `groups`, `connect`, `join`, `qr`: the rest
 //! - `confirmation`: asks before a harmful change
 //! - `answer`, `html`, `refusal`, `body`: what goes back and comes in; `request_log`: what is logged
 //!
@@ -61,6 +61,7 @@ mod second_secret;
 mod session;
 mod settings;
 mod sign_outs;
+mod storage;
 mod tickets;
 mod topics;
 mod trust;

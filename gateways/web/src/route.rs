@@ -34,7 +34,7 @@ use crate::request_log::LoggedRequest;
 use crate::revocable::ForToken;
 use crate::session::Session;
 use crate::{access, alerts, applications, assets, first_steps, groups, names};
-use crate::{dav, websocket};
+use crate::{dav, storage, websocket};
 
 /// A request without its body.
 pub(crate) struct Call {
@@ -226,7 +226,7 @@ impl Page {
     }
 
     /// The same, for a short body in JSON.
-    async fn read_body<T: DeserializeOwned>(&self, call: &Call, body: Sent) -> Result<T, Refusal> {
+    pub(crate) async fn read_body<T: DeserializeOwned>(&self, call: &Call, body: Sent) -> Result<T, Refusal> {
         self.if_still_signed_in(call, read_json(body)).await
     }
 
@@ -310,6 +310,9 @@ impl Page {
             ("GET", "/api/first-steps") => Box::pin(first_steps::show(self, session)).await,
             ("GET", "/api/applications") => applications::list(client).await,
             ("GET", "/api/settings") => self.settings(session).await,
+            _ if path.starts_with("/api/storage/") => {
+                Box::pin(storage::route(self, call, session, body)).await
+            }
             ("GET", "/api/access") => Box::pin(access::list(client, call.query("name"))).await,
             ("POST", "/api/groups") => {
                 Box::pin(groups::change(client, self.read_body(call, body).await?)).await

@@ -70,11 +70,12 @@ def ends_today(browser):
 def settles(page, other):
     """The owner changes a setting and makes a key. With that key, only its folder is shown, until it ends."""
     page.get_by_role("link", name="Settings").click()
+    page.get_by_text("Rare settings").click()
     page.get_by_label("scrub-rate").fill("30MiB")
     page.keyboard.press("Enter")
     shown(page, "Saved")
     assert b"30" in gossamer("config", "get", "scrub-rate")
-    page.get_by_label("copies", exact=True).select_option("2")
+    page.get_by_label("Copies of large files").select_option("2")
     page.get_by_role("button", name="Save").click()
     shown(page, "After, with copies 2: capacity")
     page.get_by_role("button", name="Cancel").click()

@@ -27,7 +27,7 @@ def recovers(page):
     page.route("**/page/settings.js", lambda route: route.abort(), times=1)
     page.get_by_role("link", name="Settings").click()
     page.get_by_role("button", name="Try again").click()
-    page.get_by_label("scrub-rate").first.wait_for(state="attached")
+    page.get_by_label("Undo period").wait_for()
 
 
 def talks(page, other):

@@ -18,6 +18,7 @@ mod parsing;
 mod provider;
 mod revoked;
 mod sessions;
+mod storage;
 mod thumbnails;
 mod uploads;
 mod websockets;
