@@ -9,7 +9,7 @@ use gossamer_proto::v1::{self, Code, outcome};
 use prost::Message;
 
 use super::folder_times::FolderTimes;
-use super::serve::Server;
+use super::serve::{Server, hide_former_name};
 use crate::steal::answer::{Answer, awaiting_move, definite, unavailable};
 use crate::storage::catalogue::hard_links::{HardLinks, IndirectPage};
 use crate::storage::kv::backend::BackendError;
@@ -104,7 +104,7 @@ impl Server {
                 found.folder_times.extend(times.find(&folder)?);
             }
             let name = if found.is_folder { &folder } else { &task.name };
-            found.record = self.node.catalogue.file(name)?.filter(|_| may_read(name));
+            found.record = self.node.catalogue.file(name)?.filter(|_| may_read(name)).map(hide_former_name);
         }
         let links = HardLinks(&self.node.catalogue);
         if let Some(record) = &found.record {

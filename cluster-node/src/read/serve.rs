@@ -211,11 +211,16 @@ impl Server {
 }
 
 fn found(record: v1::FileRecord, data: Bytes, serving: Option<v1::Serving>) -> Answer {
-    let found = v1::Found { record: Some(record), data, serving };
+    let found = v1::Found { record: Some(hide_former_name(record)), data, serving };
     Answer::Done(outcome::Kind::Found(Box::new(found)))
 }
 
 fn not_found(name: &str, marker: Option<VersionId>) -> Answer {
     let failure = v1::Failure::new(Code::NotFound, format!("there is no file {name:?}"));
     Answer::Done(outcome::Kind::Failure(v1::Failure { marker: marker.map(u64::from), ..failure }))
+}
+
+/// The right to read a file is no right to know where it was before.
+pub(super) fn hide_former_name(record: v1::FileRecord) -> v1::FileRecord {
+    v1::FileRecord { moved_from: String::new(), ..record }
 }

@@ -134,6 +134,9 @@ pub const ADMINISTRATORS: u32 = 5;
 /// The first level at which keys have the day of their last use.
 pub const LAST_USE: u32 = 5;
 
+/// The first level at which the record of a moved file has its former name (ADR 159).
+pub const FORMER_NAMES: u32 = 5;
+
 /// The first level at which people sign in at a [provider](crate::provider).
 pub const PROVIDER: u32 = 5;
 

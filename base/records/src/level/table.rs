@@ -262,6 +262,8 @@ pub const LEVELS: &[Level] = &[
             ("ProviderChange", &[1, 2, 3, 4, 5, 6, 7]),
             ("SignIn", &[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]),
             ("Suspend", &[1, 2, 3]),
+            // Former names.
+            ("FileRecord", &[630]),
             // Far replicas.
             ("Admit", &[420, 421]),
             ("FarState", &[1, 2]),

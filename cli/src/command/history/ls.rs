@@ -1,10 +1,13 @@
 //! `gossamer ls --deleted` and `ls --versions`: old records, also of subfolders, page by page.
 
+use futures_util::StreamExt;
 use gossamer_actions::undo::hint_if_off;
+use gossamer_actions::versions;
 use gossamer_client::history::{self, Bucket, HistorySelection, ListHistory, ListedVersion};
 use gossamer_client::json::File;
 use gossamer_client::{Client, Info, Modified};
 use gossamer_proto::history::bucket_of;
+use gossamer_proto::limits::LIST_PAGE;
 use gossamer_proto::v1::{EndingKind, Retainer};
 use serde::Serialize;
 
@@ -70,11 +73,12 @@ pub(crate) async fn run(common: &Common, client: &Client, ls: &Ls, prefix: &str)
 }
 
 /// Returns whether there was anything.
-async fn print(common: &Common, client: &Client, ls: &Ls, mut list: ListHistory) -> Result<bool, Failure> {
+async fn print(common: &Common, client: &Client, ls: &Ls, list: ListHistory) -> Result<bool, Failure> {
     let (mut out, mut last_bucket) = (Output::new(), None::<Bucket>);
-    loop {
-        let page = client.history_page(list.clone()).await?;
-        for entry in page.entries {
+    let mut pages = versions::list(client, list).ready_chunks(LIST_PAGE);
+    while let Some(page) = pages.next().await {
+        for entry in page {
+            let entry = entry?;
             let info = info(&entry)?;
             if info.is_folder() {
                 continue;
@@ -91,11 +95,8 @@ async fn print(common: &Common, client: &Client, ls: &Ls, mut list: ListHistory)
             last_bucket = Some(bucket);
         }
         out.flush()?;
-        list.after = page.next;
-        if list.after.is_none() {
-            return Ok(last_bucket.is_some());
-        }
     }
+    Ok(last_bucket.is_some())
 }
 
 impl Record {

@@ -1,5 +1,6 @@
 //! `--at` and `--version`: gives a command a client that reads the past, and says which moment that is.
 
+use gossamer_actions::versions;
 use gossamer_client::folders::common_folder;
 use gossamer_client::history::time::TimeError;
 use gossamer_client::history::{FolderSnapshot, Moment};
@@ -25,7 +26,13 @@ pub(crate) async fn of_names(
     }
     let names = names.iter().map(|given| full_entry(given)).collect::<Result<Vec<_>, _>>()?;
     if let Some(version) = past.version {
-        find_version(&client, one_file(&names)?, version).await?;
+        let name = one_file(&names)?;
+        let former = find_version(&client, name, version).await?.name;
+        if former != name {
+            let why =
+                format!("version {version} of {name} has its former name; read it as {}", for_shell(&former));
+            return Err(Failure::new(NOT_FOUND, why));
+        }
         return Ok(client.at_version(version));
     }
     Ok(of_prefix(common, client, &past.at, common_folder(names.iter().map(String::as_str))).await?.0)
@@ -91,12 +98,14 @@ pub(super) fn one_file(names: &[String]) -> Result<&str, Failure> {
     }
 }
 
+/// The record may have a former name of the file.
 pub(super) async fn find_version(client: &Client, name: &str, version: u64) -> Result<Info, Failure> {
-    client.at_version(version).stat(name).await.map_err(|error| match error {
-        StatError::NotFound(_) => {
-            let how = format!("`gossamer ls --versions {}` shows those that are retained", for_shell(name));
-            Failure::new(NOT_FOUND, format!("{name} has no version {version}; {how}"))
-        }
-        other => other.into(),
+    let found = match client.at_version(version).stat(name).await {
+        Err(StatError::NotFound(_)) => Box::pin(versions::find(client, name, version)).await?,
+        own => Some(own?),
+    };
+    found.ok_or_else(|| {
+        let how = format!("`gossamer ls --versions {}` shows those that are retained", for_shell(name));
+        Failure::new(NOT_FOUND, format!("{name} has no version {version}; {how}"))
     })
 }

@@ -44,6 +44,21 @@ fn one_file() {
     assert_eq!(content(), "second");
 }
 
+#[test]
+fn versions_follow_a_rename() {
+    let user = User::with_history();
+    user.stores("undo-renamed/a", "first");
+    user.stores("undo-renamed/a", "second");
+    user.types("mv undo-renamed/a undo-renamed/b").ok();
+    let versions = user.types("ls --versions --json undo-renamed/b").ok().json();
+    let names: Vec<_> = versions.iter().map(|line| line["name"].as_str().unwrap()).collect();
+    assert_eq!(names, ["undo-renamed/b", "undo-renamed/a", "undo-renamed/a"]);
+    let first = format!("--version {} undo-renamed/b", versions[2]["version"]);
+    user.types(&format!("cat {first}")).fails(3, "read it as undo-renamed/a");
+    user.types(&format!("undo {first}")).ok();
+    assert_eq!(user.types("cat undo-renamed/b").ok().text(), "first");
+}
+
 /// A file that was added since the moment goes back to its first save, which the question and the summary say.
 #[test]
 fn added_and_overwritten() {

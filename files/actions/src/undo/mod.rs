@@ -37,6 +37,8 @@ use crate::{Error, Observer, Outcome};
 pub struct Restore {
     /// That record.
     pub old: Info,
+    /// The name that it gets. That is its own, unless the file was renamed since.
+    pub name: String,
     /// The version that it replaces.
     pub current: Option<u64>,
     /// Whether a mount has removed it soon after its last write, as happens to journals and lock files.
@@ -51,12 +53,19 @@ pub struct Restore {
 
 impl Restore {
     pub(crate) fn new(old: Info, current: Option<u64>) -> Restore {
-        Restore { old, current, is_short_lived: false, is_added: false, ended_at: 0, version: None }
+        let name = old.name.clone();
+        Restore { old, name, current, is_short_lived: false, is_added: false, ended_at: 0, version: None }
     }
 
     /// Writes the copy, unless the name has changed since it was looked up.
     pub async fn run(&mut self, client: &Client) -> Result<(), Error> {
-        self.version = Some(client.restore(&self.old.name, self.old.version, Some(self.condition())).await?);
+        let condition = Some(self.condition());
+        let version = if self.name == self.old.name {
+            client.restore(&self.name, self.old.version, condition).await?
+        } else {
+            Box::pin(client.copy_version((&self.old.name, self.old.version), &self.name, condition)).await?
+        };
+        self.version = Some(version);
         Ok(())
     }
 

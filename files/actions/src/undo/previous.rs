@@ -9,7 +9,7 @@ use super::{Restore, explain_nothing_retained};
 use crate::Error;
 use crate::names::{find_record, read_entry};
 
-/// Returns what brings back `chosen`, an old version of the file, or else its previous content.
+/// Returns what brings back `chosen`, an old version of the file under any of its names, or else its previous content.
 pub async fn find_previous(client: &Client, name: &str, chosen: Option<Info>) -> Result<Restore, Error> {
     let current = find_record(client, name).await?;
     let old = match chosen {
@@ -19,7 +19,7 @@ pub async fn find_previous(client: &Client, name: &str, chosen: Option<Info>) ->
     if current.is_none() {
         client.check_free(name).await?;
     }
-    Ok(Restore::new(old, current.map(|current| current.version)))
+    Ok(Restore { name: name.to_owned(), ..Restore::new(old, current.map(|current| current.version)) })
 }
 
 /// The newest old record whose content is not the current one. A part of a save counts only if no whole one is retained.

@@ -2,11 +2,12 @@
 
 use std::num::NonZeroU64;
 
+use futures_util::{StreamExt, TryStreamExt};
 use gossamer_actions::undo::{Changes, Plan, Request, ShortLived, Source};
-use gossamer_client::history::{HistorySelection, ListHistory, ListedVersion};
+use gossamer_client::history::{self, HistorySelection, ListHistory, ListedVersion};
 use gossamer_client::{Client, Condition, Silent};
 use gossamer_proto::history::bucket_of;
-use gossamer_proto::name::{self, is_folder};
+use gossamer_proto::name;
 use gossamer_proto::transport::channel::Body;
 use gossamer_proto::v1::{self, EndingKind, LockMode, Retainer, Versioning};
 use hyper::{Response, StatusCode};
@@ -89,6 +90,8 @@ struct Undone {
 #[derive(Deserialize)]
 pub(crate) struct Restore {
     name: String,
+    /// The present name of a file that was renamed since.
+    to: Option<String>,
     #[serde(default)]
     replace: bool,
 }
@@ -153,38 +156,41 @@ pub(crate) async fn retained(client: &Client, name: &str) -> Result<Response<Bod
 
 /// `GET /api/deleted`: the deleted files of a folder, and its folders that have some.
 pub(crate) async fn deleted(client: &Client, call: &Call) -> Result<Response<Body>, Refusal> {
+    name::check_scope(call.query("prefix"))?;
+    let after = v1::HistoryCursor { name: call.query("after").to_owned(), version: call.number("below")? };
     let list = ListHistory {
         delimiter: "/".to_owned(),
-        ..selecting(HistorySelection::Deleted, call.query("prefix"))?
+        after: Some(after),
+        limit: PAGE_ENTRIES,
+        ..history::of(call.query("prefix"), HistorySelection::Deleted)
     };
-    page(client, call, list).await
-}
-
-/// `GET /api/versions`.
-pub(crate) async fn versions(client: &Client, call: &Call) -> Result<Response<Body>, Refusal> {
-    name::check(call.query("name"))?;
-    page(client, call, selecting(HistorySelection::All, call.query("name"))?).await
-}
-
-fn selecting(selection: HistorySelection, scope: &str) -> Result<ListHistory, Refusal> {
-    name::check_scope(scope)?;
-    let is_exact = !scope.is_empty() && !is_folder(scope);
-    Ok(ListHistory {
-        selection: selection.into(),
-        prefix: scope.to_owned(),
-        is_exact,
-        ..ListHistory::default()
-    })
-}
-
-async fn page(client: &Client, call: &Call, list: ListHistory) -> Result<Response<Body>, Refusal> {
-    let after =
-        Some(v1::HistoryCursor { name: call.query("after").to_owned(), version: call.number("below")? });
-    let page = client.history_page(ListHistory { after, limit: PAGE_ENTRIES, ..list }).await?;
+    let page = client.history_page(list).await?;
     let next = page
         .next
         .map(|next| Next { after: next.name, below: next.version.map(|version| version.to_string()) });
     Ok(json(&Versions { entries: page.entries.into_iter().map(Into::into).collect(), next }))
+}
+
+/// `GET /api/versions`: those of a file, also under its former names. Each page walks there from the newest version.
+pub(crate) async fn versions(client: &Client, call: &Call) -> Result<Response<Body>, Refusal> {
+    name::check(call.query("name"))?;
+    let list = history::of(call.query("name"), HistorySelection::All);
+    let mut all = gossamer_actions::versions::list(client, list).map_ok(Version::from).boxed();
+    let mut has_begun = call.query("after").is_empty();
+    let mut entries: Vec<Version> = Vec::new();
+    while let Some(entry) = all.try_next().await? {
+        if !has_begun {
+            has_begun = entry.name == call.query("after") && entry.version == call.query("below");
+        } else if entries.len() < PAGE_ENTRIES as usize {
+            entries.push(entry);
+        } else {
+            let next = entries
+                .last()
+                .map(|last| Next { after: last.name.clone(), below: Some(last.version.clone()) });
+            return Ok(json(&Versions { entries, next }));
+        }
+    }
+    Ok(json(&Versions { entries, next: None }))
 }
 
 /// `POST /api/undo`: brings back deleted files, and those of folders. It replaces nothing.
@@ -212,11 +218,13 @@ pub(crate) async fn undo(client: &Client, undo: Undo) -> Result<Response<Body>, 
 /// `POST /api/restore`: makes the file that the `viewer` sees the current one.
 pub(crate) async fn restore(
     viewer: &Client,
-    Restore { name, replace }: Restore,
+    Restore { name, to, replace }: Restore,
 ) -> Result<Response<Body>, Refusal> {
     name::check(&name)?;
-    viewer.at_present().check_free(&name).await?;
-    viewer.copy(&name, &name, (!replace).then_some(Condition::IfAbsent)).await?;
+    let to = to.as_deref().unwrap_or(&name);
+    name::check(to)?;
+    viewer.at_present().check_free(to).await?;
+    viewer.copy(&name, to, (!replace).then_some(Condition::IfAbsent)).await?;
     Ok(status(StatusCode::NO_CONTENT))
 }
 

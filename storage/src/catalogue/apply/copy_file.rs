@@ -3,7 +3,7 @@
 
 use gossamer_records::history::bucket_of;
 use gossamer_records::rights::GUESTS;
-use gossamer_records::{mount, name, object, v1};
+use gossamer_records::{level, mount, name, object, v1};
 
 use super::draft::Draft;
 use super::quota::{self, Charge};
@@ -80,6 +80,7 @@ pub(super) fn transfer(
         // A copy gets its own S3 version id and lock.
         first_version: 0,
         lock: None,
+        moved_from: if has_former_name(draft, copy) { copy.from.clone() } else { String::new() },
         ..save::finished(content)
     };
     let record = hard_links::transfer::relink(draft, context, copy, source, record)?;
@@ -93,6 +94,12 @@ pub(super) fn transfer(
         }
     }
     Ok(written)
+}
+
+/// Whether the new record is to lead to the versions under the name of its source.
+fn has_former_name(draft: &Draft<'_>, copy: &v1::CopyFile) -> bool {
+    let has_versions = !name::is_folder(&copy.from) && !name::internal::is_internal(&copy.from);
+    copy.remove && has_versions && draft.head.globals.level() >= level::FORMER_NAMES
 }
 
 /// A file keeps its inode. A folder does not if that is a hash of its name, because the next folder of that name will have it.

@@ -74,6 +74,9 @@ pub(super) fn write(
     let bucket = history.unwrap_or_default();
     acl::inherit_private(draft, context, name, old, &mut record);
     record.named_at = save::named_at(draft, old);
+    if let Some(old) = old {
+        record.moved_from.clone_from(&old.moved_from);
+    }
     record.has_version_id = bucket.versioning() == Versioning::Enabled;
     record.lock = match lock::of_new_version(draft, context, &bucket, record.lock) {
         Ok(lock) => lock,
@@ -101,13 +104,14 @@ pub(super) fn restate(
     old: &v1::FileRecord,
     record: v1::FileRecord,
 ) -> Result<Applied, BackendError> {
-    let v1::FileRecord { modified_ms, by, object, has_version_id, lock, .. } = old.clone();
+    let v1::FileRecord { modified_ms, by, object, has_version_id, lock, moved_from, .. } = old.clone();
     let record = v1::FileRecord {
         modified_ms,
         by,
         object,
         has_version_id,
         lock,
+        moved_from,
         first_version: old.first_written(),
         named_at: save::named_at(draft, Some(old)),
         ..record

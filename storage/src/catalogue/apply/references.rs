@@ -36,7 +36,7 @@ pub(super) fn successor(draft: &Draft<'_>, current: &v1::FileRecord) -> Result<v
 
 /// Returns a copy of a record that is to exist beside it, as another file.
 pub(super) fn copy(source: &v1::FileRecord) -> v1::FileRecord {
-    let copy = v1::FileRecord { link_id: 0, ..source.clone() };
+    let copy = v1::FileRecord { link_id: 0, moved_from: String::new(), ..source.clone() };
     if known_bug::is_back(KnownBug::CopyInheritsOwner) { copy } else { file::unshared(copy) }
 }
 

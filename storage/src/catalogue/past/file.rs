@@ -60,6 +60,13 @@ impl Past<'_> {
         })
     }
 
+    /// Returns the position before the versions that a file has under its former name, if the requester may read that name.
+    pub(super) fn find_former_name(&self, record: &v1::FileRecord) -> Option<v1::HistoryCursor> {
+        let name = &record.moved_from;
+        let is_readable = !name.is_empty() && self.check(Rights::READ, name).is_ok();
+        is_readable.then(|| v1::HistoryCursor { name: name.clone(), version: Some(record.named_since()) })
+    }
+
     pub(super) fn listed_old(&self, name: &str, old: Old) -> v1::ListedVersion {
         let snapshots = &self.head.snapshots;
         let place = match old.retainer {

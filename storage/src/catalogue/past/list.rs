@@ -216,7 +216,9 @@ impl Past<'_> {
                 Visit { entry: self.list_undo(page, walk, name, current)?, number: None }
             }
             (Selection::All, Some(record)) if record.version < below => {
-                Visit { number: Some(record.version), entry: Some(listed(name, record)) }
+                let number = Some(record.version);
+                let moved_from = self.find_former_name(&record);
+                Visit { number, entry: Some(v1::ListedVersion { moved_from, ..listed(name, record) }) }
             }
             (Selection::All, _) => {
                 let old = old_below(below)?;
@@ -227,7 +229,11 @@ impl Past<'_> {
                         && !known_bug::is_back(KnownBug::UnfinishedSaveIsPrevious)
                 };
                 let old = old.filter(|old| page.list.lists_unfinished || !is_step(old));
-                Visit { number, ..last(old.filter(|old| self.check(old.rights(), name).is_ok())) }
+                let entry = old.filter(|old| self.check(old.rights(), name).is_ok()).map(|old| {
+                    let moved_from = self.find_former_name(&old.record);
+                    v1::ListedVersion { moved_from, ..self.listed_old(name, old) }
+                });
+                Visit { number, entry }
             }
             (Selection::S3Versions, Some(record)) if record.first_written() < below => {
                 Visit { number: Some(record.first_written()), entry: Some(listed(name, record)) }

@@ -65,15 +65,15 @@ pub(super) async fn run(common: &Common, undo: Undo) -> Result<(), Failure> {
     combine(failures)
 }
 
-fn say(common: &Common, Restore { old, current, version, .. }: &Restore) -> Result<(), Failure> {
+fn say(common: &Common, Restore { old, name, current, version, .. }: &Restore) -> Result<(), Failure> {
     let row = Row {
-        name: &old.name,
+        name,
         size: old.size,
         version: *version,
         from_version: old.version,
         replaced_version: *current,
     };
-    show::unless_closed(if common.json { show::json(&row) } else { show::line(&old.name) })
+    show::unless_closed(if common.json { show::json(&row) } else { show::line(name) })
 }
 
 fn is_file(scope: &str) -> bool {

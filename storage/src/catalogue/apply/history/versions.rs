@@ -152,6 +152,7 @@ pub(super) fn uncover(
         // Its inode may have moved to another name.
         posix: uncovered.posix.and_then(v1::Posix::for_copy),
         named_at: save::named_at(draft, ended),
+        moved_from: ended.map(|ended| ended.moved_from.clone()).unwrap_or_default(),
         ..save::finished(references::copy(&uncovered))
     };
     overwrite::store(draft, name, ended, &record)?;
