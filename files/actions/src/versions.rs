@@ -24,8 +24,10 @@ pub fn list(client: &Client, list: ListHistory) -> Entries {
     if !list.is_exact || list.selection() != HistorySelection::All {
         return entries;
     }
-    let walk = Walk { client: client.clone(), list, entries, left_at: None, oldest: None, is_same_file: true };
-    let next = |mut walk: Walk| async move { Ok::<_, AskError>(walk.next().await?.map(|entry| (entry, walk))) };
+    let walk =
+        Walk { client: client.clone(), list, entries, left_at: None, oldest: None, is_same_file: true };
+    let next =
+        |mut walk: Walk| async move { Ok::<_, AskError>(walk.next().await?.map(|entry| (entry, walk))) };
     stream::try_unfold(walk, next).boxed()
 }
 
@@ -67,7 +69,9 @@ impl Walk {
                     continue;
                 }
             }
-            let Some(former) = self.oldest.take().and_then(|oldest| oldest.moved_from) else { return Ok(None) };
+            let Some(former) = self.oldest.take().and_then(|oldest| oldest.moved_from) else {
+                return Ok(None);
+            };
             self.enter(former);
         }
     }
@@ -98,13 +102,16 @@ impl Walk {
 
 /// Whether two consecutive records of a name belong to the same file.
 fn is_predecessor(older: &ListedVersion, newer: &ListedVersion) -> bool {
-    let (Some(ending), Some(old), Some(new)) = (&older.ending, &older.file, &newer.file) else { return false };
+    let (Some(ending), Some(old), Some(new)) = (&older.ending, &older.file, &newer.file) else {
+        return false;
+    };
     if ending.kind() == EndingKind::Replaced {
         return older.moved_from == newer.moved_from;
     }
     // Editors save by moving a file away, or deleting it, and creating it anew.
     let pause_ms = u128::from(new.modified_ms.abs_diff(ending.unix_ms));
     let is_save = ending.by_mount() && pause_ms < SETTLED_AFTER.as_millis();
-    let is_undone = ending.kind() == EndingKind::Deleted && newer.moved_from.is_none() && old.blake3 == new.blake3;
+    let is_undone =
+        ending.kind() == EndingKind::Deleted && newer.moved_from.is_none() && old.blake3 == new.blake3;
     is_save || is_undone
 }

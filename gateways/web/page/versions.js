@@ -1,11 +1,12 @@
-/** The versions of a file: to look at, restore and lock. */
+/** The versions of a file: to look at, restore, lock and remove. Those under its former names are among them. */
 
 import { ask as request, Problem, query } from './api.js';
 import { ask, field, open } from './dialog.js';
 import { el, say } from './elements.js';
-import { bytes, last, moment, second } from './format.js';
+import { bytes, last, moment, parent, second } from './format.js';
 import { Lines } from './lines.js';
 import { preview } from './preview.js';
+import { purge } from './purge.js';
 import { may } from './session.js';
 
 /**
@@ -50,17 +51,18 @@ export function look(file, view) {
  * @param {string} name
  * @param {View} view
  * @param {() => void} done
+ * @param {string} [to] its present name, if it was renamed since
  */
-export async function restore(name, view, done) {
+export async function restore(name, view, done, to = name) {
   const path = `/api/restore${query(view)}`;
   try {
-    await request('POST', path, { name });
+    await request('POST', path, { name, to });
     done();
   } catch (problem) {
     if (!(problem instanceof Problem) || problem.kind !== 'exists') throw problem;
-    const { keep_ms: keep, versioning } = await request('GET', `/api/retained${query({ name })}`);
+    const { keep_ms: keep, versioning } = await request('GET', `/api/retained${query({ name: to })}`);
     const content = el('p', {}, keep || versioning ? 'The current content stays among the versions.' : 'Undo is off here, so the current content is lost.');
-    ask({ title: `Replace ${last(name)}?`, button: 'Replace', content, act: () => request('POST', path, { name, replace: true }).then(done) });
+    ask({ title: `Replace ${last(to)}?`, button: 'Replace', content, act: () => request('POST', path, { name, to, replace: true }).then(done) });
   }
 }
 
@@ -91,26 +93,61 @@ export function versions(name, changed) {
     changed();
     show();
   };
+  /** @param {Parameters<typeof purge>} target */
+  const remove = async (...target) => {
+    const done = await purge(...target);
+    if (done === null) return;
+    say(lines.status, done);
+    changed();
+    await show();
+  };
+  /**
+   * @param {Version} entry
+   * @param {boolean} locking
+   * @returns {import('./lines.js').Line}
+   */
+  const toLine = (entry, locking) => {
+    const isOld = entry.ending !== null;
+    const isS3Version = entry.version_id !== null;
+    return {
+      title: second(entry.modified_ms),
+      details: describe(entry, name),
+      actions: [
+        ['Open', () => look(entry, { version: entry.version })],
+        isOld && may('write', name) && ['Restore', () => restore(entry.name, { version: entry.version }, restored, name)],
+        locking && isS3Version && may('write', entry.name) && ['Lock', () => lock(entry, show)],
+        isOld && isS3Version && may('own', entry.name) && ['Remove', () => remove(entry.name, entry.version)],
+      ],
+    };
+  };
   /** @returns {Promise<void>} */
   const show = () => lines.show(async (cursor) => {
     const { locking } = await request('GET', `/api/retained${query({ name })}`);
     /** @type {Versions} */
     const { entries, next } = await request('GET', `/api/versions${query({ name, ...cursor })}`);
-    return {
-      next,
-      lines: entries.map((entry) => ({
-        title: second(entry.modified_ms),
-        details: [
-          bytes(entry.size), entry.by && `stored by ${entry.by}`, ending(entry), entry.snapshot && `in the snapshot ${entry.snapshot}`,
-          (entry.locked_until_ms ?? 0) > Date.now() && `locked until ${moment(entry.locked_until_ms)}`, entry.legal_hold && 'under a legal hold',
-        ],
-        actions: [
-          ['Open', () => look(entry, { version: entry.version })],
-          entry.ending !== null && may('write', name) && ['Restore', () => restore(name, { version: entry.version }, restored)],
-          locking && entry.version_id !== null && may('write', name) && ['Lock', () => lock(entry, show)],
-        ],
-      })),
-    };
+    const found = entries.map((entry) => toLine(entry, locking));
+    const isRemovable = entries.some((entry) => entry.ending && !entry.snapshot && (entry.name === name || entry.version_id !== null));
+    if (!cursor.after && isRemovable && may('own', name)) found.unshift({ title: name, actions: [['Remove old versions', () => remove(name)]] });
+    return { next, lines: found };
   }, 'There is no version of this file.');
   show();
+}
+
+/**
+ * @param {Version} entry
+ * @param {string} name the present name of its file
+ * @returns {(string | false)[]}
+ */
+function describe(entry, name) {
+  const formerName = parent(entry.name) === parent(name) ? last(entry.name) : entry.name;
+  return [
+    entry.name !== name && `as ${formerName}`,
+    bytes(entry.size),
+    entry.by && `stored by ${entry.by}`,
+    ending(entry),
+    entry.snapshot && `in the snapshot ${entry.snapshot}`,
+    entry.version_id === null && !entry.snapshot && 'kept for undo',
+    (entry.locked_until_ms ?? 0) > Date.now() && `locked until ${moment(entry.locked_until_ms)}`,
+    entry.legal_hold && 'under a legal hold',
+  ];
 }

@@ -17,6 +17,7 @@ mod undo;
 pub(super) mod view;
 
 use futures_util::{StreamExt, TryStreamExt};
+use gossamer_actions::purge::describe as versions;
 use gossamer_client::folders::as_folder;
 use gossamer_client::history::{self, HistorySelection, ListHistory, ListedVersion};
 use gossamer_client::{Client, Info, Kind};

@@ -1,16 +1,14 @@
 //! `gossamer purge NAME…`: counts first, asks, then drops what undo retains.
 
-use futures_util::{StreamExt, TryStreamExt};
-use gossamer_actions::retention::assess_purge;
+use gossamer_actions::purge::{Plan, Reach};
 use gossamer_client::Client;
-use gossamer_client::history::{self, HistorySelection, ListHistory, Purged, Usage};
-use gossamer_proto::v1::Retainer;
+use gossamer_client::history::Purged;
 use serde::Serialize;
 
-use super::{info, scopes};
+use super::scopes;
 use crate::args::{Common, Purge};
 use crate::command::consent::Consent;
-use crate::command::{client, full_entry, prefix};
+use crate::command::{client, full_entry};
 use crate::failure::{Failure, NOT_FOUND};
 use crate::failures::one_by_one;
 use crate::show::progress::Bar;
@@ -40,37 +38,20 @@ pub(super) async fn run(common: &Common, purge: Purge) -> Result<(), Failure> {
         found.push(scopes(&client, name).await?.into_iter().next().ok_or_else(missing)?);
     }
     if !purge.yes && !purge.dry_run {
-        let mut dropped = Usage::default();
-        for scope in &found {
-            dropped += count(common, &client, scope).await?.dropped;
-        }
-        Consent::Required.obtain(assess_purge(&prefix::first_of(&found), dropped)).await?.tell(common);
+        let consequences = count(common, &client, found.clone()).await?.consequences();
+        Consent::Required.obtain(consequences).await?.tell(common);
     }
     let each = async |scope: &str| match purge.dry_run {
-        true => count(common, &client, scope).await,
+        true => count(common, &client, vec![scope.to_owned()]).await.map(|plan| plan.count()),
         false => Ok(client.purge(scope).await?),
     };
     one_by_one(common, &found, each, |scope, purged| show::unless_closed(say(common, &purge, scope, purged)))
         .await
 }
 
-async fn count(common: &Common, client: &Client, scope: &str) -> Result<Purged, Failure> {
+async fn count(common: &Common, client: &Client, scopes: Vec<String>) -> Result<Plan, Failure> {
     let _looking = Bar::looking(common.quiet);
-    let (mut entries, mut sums) = (
-        client
-            .history(ListHistory { lists_unfinished: true, ..history::of(scope, HistorySelection::All) })
-            .boxed(),
-        Purged::default(),
-    );
-    while let Some(entry) = entries.try_next().await? {
-        let usage = Usage { records: 1, bytes: info(&entry)?.size };
-        match entry.retainer() {
-            Retainer::None => {}
-            Retainer::Undo => sums.dropped += usage,
-            Retainer::Snapshot | Retainer::Versioning => sums.retained += usage,
-        }
-    }
-    Ok(sums)
+    Ok(Plan::make(client, scopes, Reach::Undo).await?)
 }
 
 fn say(

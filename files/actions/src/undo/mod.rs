@@ -2,7 +2,7 @@
 //!
 //! - [`Restore`]: one old record; `previous`: finds the earlier content of one file
 //! - [`Plan`]: all that has changed since a moment; `changes`: lists those files; `survey`: counts them, and finds what is in their way
-//! - `transient`: locks and journals, which stay deleted
+//! - `transient`: locks and journals, which stay deleted; `question`: what the user has to agree to
 //!
 //! # Invariants
 //! - Undo deletes nothing.
@@ -10,6 +10,7 @@
 
 mod changes;
 mod previous;
+mod question;
 mod survey;
 mod transient;
 
@@ -24,13 +25,14 @@ use gossamer_sync::many::{LOOKUP_CONCURRENCY, WRITE_CONCURRENCY};
 
 pub use self::changes::{Changes, Rest, Source};
 pub use self::previous::find_previous;
+pub use self::question::SHORT_LIVED;
 pub use self::survey::Count;
 use self::survey::Survey;
 use self::transient::Role;
 use crate::names::{Items, is_file};
 use crate::outcome::blame;
 use crate::text::name::shown;
-use crate::{Error, Observer, Outcome};
+use crate::{Consequences, Error, Observer, Outcome};
 
 /// An old record to bring back.
 #[derive(Debug)]
@@ -148,6 +150,11 @@ impl Plan {
     /// How much comes back.
     pub fn count(&self) -> Count {
         self.survey.count
+    }
+
+    /// What the user has to agree to, if anything.
+    pub async fn consequences(&self) -> Consequences {
+        Consequences { lines: Vec::new(), question: question::find_question(self).await }
     }
 
     /// Counts the files that this plan leaves different from the moment.

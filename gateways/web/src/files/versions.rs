@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use super::get::guess_type;
 use crate::answer::{json, status};
+use crate::confirmation::Confirmation;
 use crate::refusal::Refusal;
 use crate::route::Call;
 
@@ -75,6 +76,13 @@ pub(crate) struct Undo {
     #[serde(deserialize_with = "crate::body::names")]
     names: Vec<String>,
     since: Option<String>,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct Undelete {
+    name: String,
+    #[serde(flatten)]
+    confirmation: Confirmation,
 }
 
 #[derive(Serialize)]
@@ -196,20 +204,30 @@ pub(crate) async fn versions(client: &Client, call: &Call) -> Result<Response<Bo
 /// `POST /api/undo`: brings back deleted files, and those of folders. It replaces nothing.
 pub(crate) async fn undo(client: &Client, undo: Undo) -> Result<Response<Body>, Refusal> {
     let since = undo.since.as_deref().map(index).transpose()?;
-    for name in &undo.names {
+    run_undo(&plan_undo(client, undo.names, since).await?).await
+}
+
+/// `POST /api/deleted`: brings back a deleted file, or all those of a folder. Unlike `/api/undo`, it may be more than the user expects.
+pub(crate) async fn undelete(client: &Client, request: Undelete) -> Result<Response<Body>, Refusal> {
+    let plan = plan_undo(client, vec![request.name], None).await?;
+    let consequences = plan.consequences().await;
+    request.confirmation.run(consequences, Box::pin(run_undo(&plan))).await
+}
+
+async fn plan_undo(client: &Client, names: Vec<String>, since: Option<u64>) -> Result<Plan, Refusal> {
+    for name in &names {
         if name.is_empty() {
             return Err(Refusal::invalid("a name is empty"));
         }
         name::check_scope(name)?;
     }
     let source = Source::History(since);
-    let request = Request {
-        scopes: undo.names,
-        source,
-        changes: Changes::Deletions,
-        short_lived: ShortLived::LeaveOut,
-    };
-    let plan = Plan::make(client, request).await?;
+    let request =
+        Request { scopes: names, source, changes: Changes::Deletions, short_lived: ShortLived::LeaveOut };
+    Ok(Plan::make(client, request).await?)
+}
+
+async fn run_undo(plan: &Plan) -> Result<Response<Body>, Refusal> {
     let restored = plan.run(&Silent).await.into_result()?.files;
     let count = plan.count();
     Ok(json(&Undone { restored, short_lived: count.short_lived, left_out: NonZeroU64::new(count.left_out) }))

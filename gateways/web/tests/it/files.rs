@@ -1,9 +1,11 @@
 //! Reads and changes files as the page does.
 
+use gossamer_proto::rights::Rights;
+use gossamer_proto::v1::{SetBucket, Versioning};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
-use crate::browser::Browser;
+use crate::browser::{Answer, Browser};
 use crate::cluster::Cluster;
 
 fn names(listed: &Value) -> Vec<&str> {
@@ -131,4 +133,86 @@ async fn ranges_and_types() {
         saved.header("content-disposition"),
         "attachment; filename=\"ü.pdf\"; filename*=UTF-8''%C3%BC%2Epdf"
     );
+}
+
+async fn store(browser: &Browser, name: &str, content: &'static str) {
+    assert_eq!(browser.send("PUT", &format!("/files/{name}"), content).await.status, 200, "{name}");
+}
+
+async fn post(browser: &Browser, what: &str, body: Value) -> Answer {
+    browser.send("POST", &format!("/api/{what}"), body.to_string()).await
+}
+
+async fn rename(browser: &Browser, from: &str, to: &str) {
+    assert_eq!(post(browser, "move", json!({ "from": from, "to": to })).await.status, 204, "{from} to {to}");
+}
+
+async fn list_versions(browser: &Browser, name: &str) -> Value {
+    browser.get(&format!("/api/versions?name={name}")).await.json()["entries"].take()
+}
+
+async fn turn_versioning_on(cluster: &Cluster, bucket: &str) {
+    let versioning = Some(Versioning::Enabled.into());
+    let set = SetBucket { bucket: bucket.to_owned(), versioning, ..SetBucket::default() };
+    cluster.client.set_bucket(set).await.unwrap();
+}
+
+/// Neither the earlier nor the later file of the former name is mixed in, and the list ends at a name that may not be read.
+#[tokio::test(flavor = "multi_thread")]
+async fn versions_follow_renames() {
+    let cluster = Cluster::start().await;
+    let owner = Browser::signed_in(cluster.pages[0], &cluster.token.to_string()).await;
+    turn_versioning_on(&cluster, "versioned").await;
+    for bucket in ["plain", "versioned"] {
+        let [scan, other, letter, last] =
+            ["in/scan", "other", "in/letter", "out/letter"].map(|path| format!("{bucket}/{path}"));
+        store(&owner, &scan, "earlier").await;
+        rename(&owner, &scan, &other).await;
+        store(&owner, &scan, "first").await;
+        store(&owner, &scan, "second").await;
+        rename(&owner, &scan, &letter).await;
+        rename(&owner, &format!("{bucket}/in/"), &format!("{bucket}/out/")).await;
+        store(&owner, &scan, "later").await;
+        store(&owner, &last, "third").await;
+        let versions = list_versions(&owner, &last).await;
+        assert_eq!(names(&versions), [&last, &last, &letter, &scan, &scan].map(String::as_str));
+
+        let key = cluster.key(bucket, &[(&format!("{bucket}/out/"), Rights::READ | Rights::WRITE)]).await;
+        let limited = Browser::signed_in(cluster.pages[0], &key.to_string()).await;
+        assert_eq!(names(&list_versions(&limited, &last).await), [last.as_str(); 2]);
+
+        let restore = format!("restore?version={}", versions[4]["version"].as_str().unwrap());
+        let request = json!({ "name": scan, "to": last, "replace": true });
+        assert_eq!(post(&owner, &restore, request).await.status, 204);
+        assert_eq!(owner.get(&format!("/files/{last}")).await.body, "first");
+        assert_eq!(owner.get(&format!("/files/{scan}")).await.body, "later");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_owners_remove_versions_and_only_when_confirmed() {
+    let cluster = Cluster::start().await;
+    let owner = Browser::signed_in(cluster.pages[0], &cluster.token.to_string()).await;
+    let key = cluster.key("writer", &[("docs/", Rights::READ | Rights::WRITE)]).await;
+    let writer = Browser::signed_in(cluster.pages[0], &key.to_string()).await;
+    turn_versioning_on(&cluster, "docs").await;
+    for content in ["first", "second"] {
+        store(&owner, "docs/a", content).await;
+    }
+    post(&owner, "delete", json!({ "names": ["docs/a"] })).await;
+    let oldest = list_versions(&owner, "docs/a").await[1]["version"].take();
+    let one = json!({ "name": "docs/a", "version": oldest, "confirmed": true });
+    let all = json!({ "name": "docs/a", "confirmed": true });
+    for request in [&one, &all] {
+        assert_eq!(post(&writer, "purge", request.clone()).await.status, 403);
+    }
+    assert_eq!(post(&owner, "purge", json!({ "name": "docs/a" })).await.status, 400);
+    let asked = post(&owner, "purge", json!({ "name": "docs/a", "dry_run": true })).await.json();
+    assert!(asked["question"].as_str().unwrap().starts_with("drop 2 versions"), "{asked}");
+
+    assert_eq!(post(&owner, "purge", one).await.status, 200);
+    assert_eq!(list_versions(&owner, "docs/a").await[1]["version_id"], Value::Null);
+    assert_eq!(post(&owner, "purge", all).await.json()["locked"], 0);
+    assert_eq!(list_versions(&owner, "docs/a").await, json!([]));
+    assert!(cluster.client.find_version("docs/a", None).await.unwrap().is_none(), "a delete marker is left");
 }

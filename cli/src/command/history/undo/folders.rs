@@ -2,7 +2,7 @@
 
 use futures_util::{StreamExt, TryStreamExt};
 use gossamer_actions::text::name::shown;
-use gossamer_actions::undo::{Changes, Plan, Request, Rest, Restore, ShortLived, Source, is_off};
+use gossamer_actions::undo::{Changes, Plan, Request, Rest, Restore, SHORT_LIVED, ShortLived, Source};
 use gossamer_actions::{Error, Observer, Outcome};
 use gossamer_client::Client;
 use gossamer_client::folders::Sum;
@@ -12,14 +12,11 @@ use gossamer_proto::input::typed::for_shell;
 use super::{is_file, say};
 use crate::args::{Common, Since, Undo};
 use crate::command::history::{stranded, view};
-use crate::command::prefix::first_of;
 use crate::failure::Failure;
 use crate::failures::{self, say_failed};
 use crate::show::progress::Bar;
 use crate::show::{inform, size, tell};
 use crate::{question, undo_line};
-
-const SHORT_LIVED: &str = "of the short-lived kind, such as journals and lock files";
 
 pub(super) async fn run(
     common: &Common,
@@ -38,8 +35,11 @@ pub(super) async fn run(
     let plan = Plan::make(client, Request { scopes, source, changes, short_lived }).await?;
     let rest = if common.quiet { Rest::default() } else { plan.count_rest().await? };
     drop(looking);
-    if !undo.yes && !undo.dry_run {
-        ask(client, &plan).await?;
+    if !undo.yes
+        && !undo.dry_run
+        && let Some(action) = plan.consequences().await.question
+    {
+        question::confirm(&action).await?;
     }
     if plan.count().replaced > 0 && !undo.dry_run {
         undo_line::prepare(common, client, plan.scopes(), HistorySelection::Changed).await?;
@@ -81,36 +81,6 @@ async fn find_source(common: &Common, client: &Client, since: Option<&Since>) ->
     };
     inform!(common, "gossamer: since {understood}");
     Ok(source)
-}
-
-/// Asks before files change that were not named one by one, or whose present content would be lost.
-async fn ask(client: &Client, plan: &Plan) -> Result<(), Failure> {
-    let count = plan.count();
-    let mut action = format!("bring back {} in {}", size::sum(count.sum), first_of(plan.scopes()));
-    if count.short_lived > 0 {
-        action += &format!(
-            ", among them {} {SHORT_LIVED}, which can damage a database",
-            size::count(count.short_lived)
-        );
-    }
-    if count.replaced > 0 {
-        action += &format!(", overwriting {}", size::files(count.replaced));
-        if count.replaced_added > 0 {
-            action += &format!(
-                " ({} created later, restored to the first version)",
-                size::count(count.replaced_added)
-            );
-        }
-        for scope in plan.scopes() {
-            if is_off(client, scope).await {
-                return question::confirm(&format!("{action} permanently, because undo is off there")).await;
-            }
-        }
-    }
-    if count.sum.files == 0 || plan.scopes().iter().all(|scope| is_file(scope)) {
-        return Ok(());
-    }
-    question::confirm(&action).await
 }
 
 async fn preview(common: &Common, plan: &Plan) -> Result<Outcome, Failure> {

@@ -1,0 +1,145 @@
+//! Drops old versions before their time: counts first, and then drops them. This needs the right to own them.
+//!
+//! - [`Plan`]: all of a file or folder; [`S3Version`]: one that S3 versioning retains
+//!
+//! # Invariants
+//! - No current file changes, and no deleted one comes back.
+//! - Snapshots and locked versions stay.
+
+mod s3_version;
+
+use futures_util::stream::BoxStream;
+use futures_util::{StreamExt, TryStreamExt};
+use gossamer_client::history::{self, HistorySelection, ListHistory, ListedVersion, Purged, Usage};
+use gossamer_client::{AskError, Client};
+use gossamer_proto::v1::Retainer;
+
+pub use self::s3_version::S3Version;
+use crate::names::{is_file, read_entry};
+use crate::text::name::first_of;
+use crate::text::size;
+use crate::{Consequences, Error, versions};
+
+/// Which old versions are dropped.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Reach {
+    /// Those that undo retains.
+    Undo,
+    /// S3 versions, too. Those under the former names of a file pass to undo.
+    UndoAndVersioning,
+}
+
+/// The old versions of files and folders.
+pub struct Plan {
+    client: Client,
+    scopes: Vec<String>,
+    reach: Reach,
+    count: Count,
+}
+
+#[derive(Default)]
+struct Count {
+    purged: Purged,
+    /// Number of S3 versions among those that are dropped.
+    s3_versions: u64,
+    /// Number of those that have a lock, which may have run out.
+    locked: u64,
+    /// Number of dropped versions whose file still exists.
+    of_current_files: u64,
+}
+
+impl Plan {
+    /// Counts the old versions of these full names; `""` is everything.
+    pub async fn make(client: &Client, scopes: Vec<String>, reach: Reach) -> Result<Plan, Error> {
+        let mut plan = Plan { client: client.clone(), scopes, reach, count: Count::default() };
+        for scope in &plan.scopes {
+            let mut entries = plan.list_entries(scope);
+            while let Some(entry) = entries.try_next().await? {
+                let record = read_entry(&entry)?;
+                if record.name == *scope || !is_file(scope) || is_s3_version(&entry) {
+                    plan.count.add(&entry, record.size, reach);
+                }
+            }
+        }
+        Ok(plan)
+    }
+
+    /// What would be dropped, and what would stay.
+    pub fn count(&self) -> Purged {
+        self.count.purged
+    }
+
+    /// The same in words.
+    pub fn consequences(&self) -> Consequences {
+        let Count { purged, s3_versions, locked, of_current_files } = self.count;
+        let mut lines = Vec::new();
+        if of_current_files > 0 && self.scopes.iter().any(|scope| !is_file(scope)) {
+            lines.push(format!(
+                "old versions of files that still exist go, too: {}",
+                size::count(of_current_files)
+            ));
+        }
+        if locked > 0 {
+            lines.push("versions that are still locked stay".to_owned());
+        }
+        if purged.retained.records > 0 {
+            let retainers =
+                if self.reach == Reach::Undo { "snapshots or S3 versioning" } else { "snapshots" };
+            lines.push(format!("{retainers} go on retaining {}", describe(purged.retained)));
+        }
+        let how = if s3_versions > 0 { "for good" } else { "from undo" };
+        let question = format!("drop {} of {} {how}", describe(purged.dropped), first_of(&self.scopes));
+        Consequences { lines, question: Some(question) }
+    }
+
+    /// Drops them, with those that have ended since they were counted. Returns the number of S3 versions that a lock has kept.
+    pub async fn run(&self) -> Result<u64, Error> {
+        let mut locked = 0;
+        for scope in &self.scopes {
+            if self.count.s3_versions > 0 {
+                locked += s3_version::remove_all(&self.client, self.list_entries(scope)).await?;
+                s3_version::remove_markers(&self.client, scope).await?;
+            }
+            self.client.purge(scope).await?;
+        }
+        Ok(locked)
+    }
+
+    fn list_entries(&self, scope: &str) -> BoxStream<'static, Result<ListedVersion, AskError>> {
+        let list = ListHistory { lists_unfinished: true, ..history::of(scope, HistorySelection::All) };
+        match self.reach {
+            Reach::Undo => self.client.history(list).boxed(),
+            Reach::UndoAndVersioning => versions::list(&self.client, list),
+        }
+    }
+}
+
+impl Count {
+    fn add(&mut self, entry: &ListedVersion, bytes: u64, reach: Reach) {
+        let usage = Usage { records: 1, bytes };
+        match entry.retainer() {
+            Retainer::None => return,
+            Retainer::Undo => {}
+            Retainer::Versioning if reach == Reach::UndoAndVersioning => {
+                self.s3_versions += 1;
+                self.locked += u64::from(entry.lock.is_some());
+            }
+            Retainer::Snapshot | Retainer::Versioning => {
+                self.purged.retained += usage;
+                return;
+            }
+        }
+        self.purged.dropped += usage;
+        self.of_current_files += u64::from(entry.current_version > 0);
+    }
+}
+
+fn is_s3_version(entry: &ListedVersion) -> bool {
+    entry.retainer() == Retainer::Versioning
+}
+
+/// A number of old records and their size, such as `3 versions (1.5 MiB)`.
+pub fn describe(usage: Usage) -> String {
+    let noun = if usage.records == 1 { "version" } else { "versions" };
+    format!("{} {noun} ({})", size::count(usage.records), size::bytes(usage.bytes))
+}

@@ -1,0 +1,20 @@
+/** Removes old versions, after the user has confirmed the consequences. */
+
+import { confirmAndSend } from './confirm.js';
+import { counted, last } from './format.js';
+
+/** Longest wait for the versions of a folder to be counted or removed, in ms. */
+const PURGE_MS = 600_000;
+
+/**
+ * @param {string} name of a file or folder
+ * @param {string} [version] only this S3 version
+ * @returns {Promise<string | null>} what was done; null if the user has declined
+ */
+export async function purge(name, version) {
+  const title = version ? `Remove a version of ${last(name)}` : `Remove the old versions of ${last(name)}`;
+  const sent = await confirmAndSend({ title, button: 'Remove', method: 'POST', path: '/api/purge', body: { name, version }, timeout: PURGE_MS });
+  if (!sent) return null;
+  if (sent.answer.locked) return `${counted(sent.answer.locked, 'version is locked, and stays', 'versions are locked, and stay')}.`;
+  return version ? 'The version is removed from versioning.' : 'The old versions are removed.';
+}
