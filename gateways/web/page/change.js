@@ -5,6 +5,7 @@ import { offerUndo, prospect, retainedFor } from './deleted.js';
 import { ask, field, open } from './dialog.js';
 import { el } from './elements.js';
 import { bytes, counted, encoded, last, number, parent } from './format.js';
+import { keepParents } from './keep-folders.js';
 import { spelledField } from './spelling.js';
 
 /** @typedef {import('./listing.js').Item} Item */
@@ -70,8 +71,8 @@ export function askForFolder(where, made) {
     act: async () => {
       const name = `${where}${await value()}/`;
       await request('POST', '/api/folders', { name }).catch((/** @type {Problem} */ problem) => {
-        // Whoever may only write at the top gets the folder with its first file.
         if (where || problem.kind !== 'denied') throw problem;
+        throw new Error(`You may not make ${name} at the top: only its owner can. Open one of your folders, and make it there.`);
       });
       made(name);
     },
@@ -145,19 +146,25 @@ export async function askAboutRights(moves, dialog, signal) {
 export function rename({ name: from, folder }, done) {
   const old = last(from);
   const { element, input, value } = nameField(parent(from), 'New name', old);
-  let replaced = '';
+  /** The name that is taken. Replacing needs a tick, so that a second press of the button does no harm. */
+  let taken = '';
+  const replace = el('input', { type: 'checkbox' });
+  const question = el('div', {});
+  input.addEventListener('input', () => {
+    replace.checked = false;
+    question.replaceChildren();
+  });
   change({
-    title: `Rename ${old}`, button: 'Rename', content: element,
+    title: `Rename ${old}`, button: 'Rename', content: [element, question],
     act: async (send, dialog, signal) => {
       const to = `${parent(from)}${await value()}${folder ? '/' : ''}`;
       if (from === to) return;
       const with_rights = await askAboutRights([{ from, to }], dialog, signal);
-      await send('/api/move', { from, to, replace: replaced === to, with_rights }).catch((/** @type {Problem} */ problem) => {
+      await send('/api/move', { from, to, replace: taken === to && replace.checked, with_rights }).catch((/** @type {Problem} */ problem) => {
         if (problem.kind !== 'exists') throw problem;
-        replaced = to;
-        throw new Error(folder
-          ? `The folder ${to} is there already. Press the button again to put everything into it: only files of the same name are replaced.`
-          : `${to} is there already, and would be lost. Press the button again to replace it.`);
+        taken = to;
+        question.replaceChildren(el('label.check', {}, replace, folder ? 'Put everything into that folder' : 'Replace that file'));
+        throw new Error(folder ? `The folder ${to} is there already. Its files of the same names would be replaced.` : `${to} is there already, and would be lost.`);
       });
     },
   }, done);
@@ -183,22 +190,25 @@ export function remove(items, done) {
   let since;
   /** @type {string[]} */
   const linked = [];
+  let files = 0;
   const counting = new AbortController();
   const { dialog, go } = change({
     title: single ? `Delete ${single}?` : `Delete ${number(items.length)} things?`, button: 'Delete', danger: true,
     content: [sum, outlook],
-    act: async (send) => {
+    act: async (send, _, signal) => {
       // Once deleting has begun, the count would be too low.
       counting.abort();
+      await keepParents(names, signal);
       for (let start = 0; start < names.length; start += DELETED) {
         const answer = await send('/api/delete', { names: names.slice(start, start + DELETED), counted_at: (await asked).index });
         since ??= answer.since;
+        files += answer.removed;
         linked.push(...answer.linked_folders);
       }
       if (linked.length) {
         open('Links stay', el('p', {}, `The links to ${[...new Set(linked)].join(', ')} work for whatever is stored there later, until they are ended.`));
       }
-      if (since && (await retained).ms) offerUndo(names, since, done);
+      if (since && (await retained).ms) offerUndo({ names, since, files }, done);
     },
   }, done);
   dialog.addEventListener('close', () => counting.abort());

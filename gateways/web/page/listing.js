@@ -37,6 +37,8 @@ export class Listing {
     this.items = [];
     /** @type {string | null | undefined} where the next page begins; null after the last */
     this.next = undefined;
+    /** Whether there is no such folder. */
+    this.isMissing = false;
     this.loading = false;
     /** @type {Problem | null} */
     this.error = null;
@@ -83,6 +85,7 @@ export class Listing {
         const page = await this.page(this.next, isFirst ? FIRST_PAGE_NAMES : PAGE_NAMES);
         this.read.push(...page.items);
         this.next = page.next;
+        this.isMissing = page.isMissing;
         if (this.whole) break;
         // In any other order, the first page says nothing about what will be at the top.
         if (this.search || (isFirst && this.order.by === 'name' && !this.order.descending)) this.sort(this.order);
@@ -100,14 +103,14 @@ export class Listing {
   /**
    * @param {string | null | undefined} after
    * @param {number} limit
-   * @returns {Promise<{items: Item[], next: string | null}>}
+   * @returns {Promise<{items: Item[], next: string | null, isMissing: boolean}>}
    */
   async page(after, limit) {
     const path = `/api/files${query({ prefix: this.prefix, after, limit, search: this.search })}`;
-    /** @type {{folders: Item[], files: Item[], next?: string}} */
-    const { folders, files, next } = await ask('GET', path, undefined, { signal: this.stop.signal });
+    /** @type {{folders: Item[], files: Item[], next?: string, is_missing?: boolean}} */
+    const { folders, files, next, is_missing: isMissing = false } = await ask('GET', path, undefined, { signal: this.stop.signal });
     const items = [...folders.map((folder) => ({ ...folder, folder: true })), ...files];
-    return { items: items.sort((one, other) => (one.name < other.name ? -1 : 1)), next: next ?? null };
+    return { items: items.sort((one, other) => (one.name < other.name ? -1 : 1)), next: next ?? null, isMissing };
   }
 
   /** Reads a whole list again. The present items stay until that has finished. */
@@ -118,18 +121,20 @@ export class Listing {
     const read = [];
     /** @type {string | null | undefined} */
     let next;
+    let isMissing = false;
     while (next !== null && read.length <= MAX_SORTED_NAMES) {
       const page = await this.page(next, PAGE_NAMES);
       if (turn !== this.refreshes) return;
       read.push(...page.items);
-      next = page.next;
+      ({ next, isMissing } = page);
     }
     const known = new Map(this.read.map((item) => [item.name, item]));
     /** @param {Item} item */
     const isKnown = ({ name, size, modified_ms }) => known.has(name) && known.get(name)?.size === size && known.get(name)?.modified_ms === modified_ms;
-    if (next === null && read.length === known.size && read.every(isKnown)) return;
+    if (next === null && isMissing === this.isMissing && read.length === known.size && read.every(isKnown)) return;
     this.read = read;
     this.next = next;
+    this.isMissing = isMissing;
     this.sort(this.order);
     this.changed();
   }

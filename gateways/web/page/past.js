@@ -16,6 +16,8 @@ import { look, restore } from './versions.js';
 
 const DAY_MS = 86_400_000;
 
+const NOTHING = 'There was nothing here then.';
+
 /**
  * The time in a field, in the browser's zone. One that the change to or from summer time skips or repeats is refused.
  * @param {HTMLInputElement} input
@@ -39,10 +41,15 @@ export function chooseMoment(prefix, changed) {
   const lines = new Lines();
   const time = el('input', { type: 'datetime-local', step: 1, required: true });
   time.valueAsNumber = (Math.floor(Date.now() / 60_000) - new Date().getTimezoneOffset()) * 60_000;
+  // A rollback takes a snapshot.
+  const changedPast = () => {
+    changed();
+    show();
+  };
   /** @param {SubmitEvent} event */
   const onsubmit = (event) => {
     event.preventDefault();
-    lines.attempt(async () => browse(prefix, await request('GET', `/api/moment${query({ unix_ms: typedTime(time) })}`), changed));
+    lines.attempt(async () => browse(prefix, await request('GET', `/api/moment${query({ unix_ms: typedTime(time) })}`), changedPast));
   };
   /** @returns {Promise<void>} */
   const show = () => lines.show(async () => {
@@ -54,8 +61,8 @@ export function chooseMoment(prefix, changed) {
         title: snapshot.name,
         details: [moment(snapshot.unix_ms), `a snapshot of ${snapshot.folder || 'everything'}`],
         actions: [
-          ['Open', () => browse(prefix.startsWith(snapshot.folder) ? prefix : snapshot.folder, snapshot, changed)],
-          may('own', snapshot.folder) && ['Remove', () => removeSnapshot(snapshot.name, show)],
+          ['Open', () => browse(prefix.startsWith(snapshot.folder) ? prefix : snapshot.folder, snapshot, changedPast)],
+          may('own', snapshot.folder) && ['Remove', () => removeSnapshot(snapshot, show)],
         ],
       })),
     };
@@ -79,14 +86,14 @@ function takeSnapshot(folder, done) {
 }
 
 /**
- * @param {string} name
+ * @param {Snapshot} snapshot
  * @param {() => void} done
  */
-function removeSnapshot(name, done) {
+function removeSnapshot({ name, at }, done) {
   ask({
     title: `Remove the snapshot ${name}?`, button: 'Remove the snapshot', danger: true,
     content: el('p', {}, 'Old files that only this snapshot has are lost. Current files stay.'),
-    act: () => request('DELETE', `/api/snapshots/${encodeURIComponent(name)}`).then(done),
+    act: () => request('DELETE', `/api/snapshots/${encodeURIComponent(name)}${query({ at })}`).then(done),
   });
 }
 
@@ -119,12 +126,17 @@ function browse(top, { at, unix_ms }, changed) {
         actions: [['Open', () => look(file, { at })], may('write', file.name) && ['Restore', () => bringBack(file.name)]],
       });
     }
-    if (prefix && !cursor.after && (found.length || prefix !== top)) {
+    if (prefix && !cursor.after) {
+      const wasEmpty = !found.length && next === null;
       /** @type {false | [string, () => unknown]} */
       const rollback = may('own', prefix) && ['Roll back', () => rollBack(prefix, { at, unix_ms }, changed)];
-      found.unshift({ title: prefix, actions: [prefix !== top && ['Leave', () => show(parent(prefix))], ['Download', () => download(prefix, { at })], rollback] });
+      found.unshift({
+        title: prefix,
+        details: [wasEmpty && NOTHING],
+        actions: [prefix !== top && ['Leave', () => show(parent(prefix))], !wasEmpty && ['Download', () => download(prefix, { at })], rollback],
+      });
     }
     return { lines: found, next: next === null ? null : { after: next } };
-  }, 'There was nothing here then.');
+  }, NOTHING);
   show(top);
 }

@@ -29,6 +29,14 @@ export class Selection {
   }
 
   /**
+   * Forgets what is no longer there.
+   * @param {Item[]} all
+   */
+  limitTo(all) {
+    if (this.size) this.set(all.filter((item) => this.has(item)));
+  }
+
+  /**
    * Selects or clears an item or, with Shift, all from the one that was picked before.
    * @param {Item[]} items
    * @param {number} index

@@ -32,17 +32,35 @@ pub(crate) async fn can_be_copied(client: &Client, folder: &str) -> Result<bool,
 
 /// Makes a folder, whose full name ends with a slash. The folders above it exist through it.
 pub async fn make(client: &Client, folder: &str) -> Result<Made, Error> {
+    check_name(folder)?;
+    if client.has_folder(folder).await? {
+        return Ok(Made::Existing);
+    }
+    client.check_free(folder).await?;
+    mark(client, folder).await
+}
+
+/// Lets a folder that exists only through its files stay when they are gone. Does nothing if there is no such folder.
+pub async fn keep(client: &Client, folder: &str) -> Result<(), Error> {
+    check_name(folder)?;
+    if client.has_folder(folder).await? {
+        mark(client, folder).await?;
+    }
+    Ok(())
+}
+
+fn check_name(folder: &str) -> Result<(), Error> {
     name::check_scope(folder).map_err(|error| text::name::refuse(folder, &error))?;
     if !name::is_folder(folder) {
         return Err(usage(format!("{folder:?}: the name of a folder ends with a slash")));
     }
-    if client.has_folder(folder).await? {
-        return Ok(Made::Existing);
-    }
+    Ok(())
+}
+
+async fn mark(client: &Client, folder: &str) -> Result<Made, Error> {
     if is_bucket(folder) {
         return top::make(client, folder).await;
     }
-    client.check_free(folder).await?;
     put_new(client, folder, Bytes::new()).await
 }
 

@@ -16,6 +16,9 @@ use crate::refusal::Refusal;
 #[derive(Deserialize)]
 pub(crate) struct NewFolder {
     name: String,
+    /// The folder exists, and is to stay when its files are gone.
+    #[serde(default)]
+    keep: bool,
 }
 
 #[derive(Deserialize)]
@@ -38,7 +41,11 @@ struct DeleteResponse {
 
 /// `POST /api/folders`. One that exists stays as it is.
 pub(crate) async fn make_folder(client: &Client, request: NewFolder) -> Result<Response<Body>, Refusal> {
-    folder::make(client, &request.name).await?;
+    if request.keep {
+        folder::keep(client, &request.name).await?;
+    } else {
+        folder::make(client, &request.name).await?;
+    }
     Ok(status(StatusCode::NO_CONTENT))
 }
 

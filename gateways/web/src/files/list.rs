@@ -2,16 +2,17 @@
 
 use std::time::Duration;
 
-use gossamer_actions::folder::top;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use gossamer_actions::folder::{self, top};
 use gossamer_client::folders::{Sum, last_within};
 use gossamer_client::quota::Quotas;
-use gossamer_client::{Client, Info, Listing, Modified};
+use gossamer_client::{Client, Info, Listing, Modified, StatError};
 use gossamer_proto::limits::LIST_PAGE;
 use gossamer_proto::name::{self, is_folder};
 use gossamer_proto::transport::channel::Body;
 use gossamer_proto::v1::List;
 use hyper::Response;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout};
 
 use super::search::Search;
@@ -26,6 +27,14 @@ const DEFAULT_PAGE_SIZE: usize = 500;
 const SEARCH_TIME_LIMIT: Duration = Duration::from_millis(150);
 /// How long counting may take. The dialog that confirms the deletion of a folder shows the number if it comes in time.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(10);
+/// Number of names that are looked up at a time.
+const PARALLEL_LOOKUPS: usize = 32;
+
+#[derive(Deserialize)]
+pub(crate) struct Names {
+    #[serde(deserialize_with = "crate::body::names")]
+    names: Vec<String>,
+}
 
 #[derive(Serialize)]
 struct Count {
@@ -40,6 +49,9 @@ pub(crate) struct ListResponse {
     pub(crate) files: Vec<File>,
     /// Where the next page begins.
     pub(crate) next: Option<String>,
+    /// There is no such folder, as opposed to an empty one.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_missing: bool,
 }
 
 #[derive(Serialize)]
@@ -93,6 +105,12 @@ pub(crate) async fn list(client: &Client, call: &Call) -> Result<Response<Body>,
             let mut first = page(client, prefix, after, limit).await?;
             let empty = Box::pin(top::list_empty(client)).await?;
             first.folders.extend(empty.iter().map(|bucket| Folder::of(bucket, prefix)));
+            first
+        }
+        "" if is_folder(prefix) && after.is_empty() => {
+            let mut first = page(client, prefix, after, limit).await?;
+            let is_empty = first.folders.is_empty() && first.files.is_empty() && first.next.is_none();
+            first.is_missing = is_empty && !Box::pin(folder::exists(client, prefix)).await?;
             first
         }
         "" => page(client, prefix, after, limit).await?,
@@ -152,6 +170,31 @@ pub(crate) async fn count(client: &Client, folder: &str) -> Result<Response<Body
     };
     let late = |_| Refusal::new(RefusalKind::Busy, "there is too much in this folder to count it now");
     timeout(COUNT_TIMEOUT, counted).await.map_err(late)?
+}
+
+/// `POST /api/missing`: those of the files and folders that do not exist.
+pub(crate) async fn list_missing(client: &Client, request: Names) -> Result<Response<Body>, Refusal> {
+    let client = client.clone();
+    let found: Vec<Option<String>> = stream::iter(request.names)
+        .map(move |name| keep_if_missing(client.clone(), name))
+        .buffered(PARALLEL_LOOKUPS)
+        .boxed()
+        .try_collect()
+        .await?;
+    Ok(json(&found.into_iter().flatten().collect::<Vec<_>>()))
+}
+
+async fn keep_if_missing(client: Client, name: String) -> Result<Option<String>, Refusal> {
+    name::check_scope(&name)?;
+    if is_folder(&name) {
+        let exists = Box::pin(folder::exists(&client, &name)).await?;
+        return Ok((!exists).then_some(name));
+    }
+    match client.stat(&name).await {
+        Ok(_) => Ok(None),
+        Err(StatError::NotFound(_)) => Ok(Some(name)),
+        Err(error) => Err(error.into()),
+    }
 }
 
 /// Searches the names below the prefix, until the page is full or the time is up.

@@ -76,9 +76,15 @@ pub(crate) async fn take_snapshot(client: &Client, new: NewSnapshot) -> Result<R
     Ok(json(&ShownMoment::from(client.add_snapshot(&new.name, &new.folder, None).await?)))
 }
 
-/// `DELETE /api/snapshots/NAME`.
-pub(crate) async fn remove_snapshot(client: &Client, name: &str) -> Result<Response<Body>, Refusal> {
-    let found = client.snapshots().await?.into_iter().find(|snapshot| snapshot.name == name);
+/// `DELETE /api/snapshots/NAME`. With `at`, it spares a later snapshot of the same name.
+pub(crate) async fn remove_snapshot(
+    client: &Client,
+    call: &Call,
+    name: &str,
+) -> Result<Response<Body>, Refusal> {
+    let meant = Some(call.query("at")).filter(|at| !at.is_empty()).map(read_moment).transpose()?;
+    let mut snapshots = client.snapshots().await?.into_iter();
+    let found = snapshots.find(|it| it.name == name && meant.is_none_or(|meant| meant.snapshot == it.number));
     client
         .remove_snapshot(&found.ok_or_else(|| Refusal::missing(format!("there is no snapshot {name}")))?)
         .await?;

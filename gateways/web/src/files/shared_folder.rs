@@ -92,7 +92,7 @@ struct Markup {
 
 impl Display for Markup {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let ListResponse { folders, files, next } = &self.names;
+        let ListResponse { folders, files, next, .. } = &self.names;
         let up = if self.has_parent { r#"<a href="../">Folder above</a>"# } else { "" };
         writeln!(f, r#"<nav>{up}<a href="?zip=1">Download as ZIP</a></nav>"#)?;
         if folders.is_empty() && files.is_empty() {
