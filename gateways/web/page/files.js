@@ -17,6 +17,7 @@ import { Selection } from './selection.js';
 import { may, mayAnywhere } from './session.js';
 import { followKey } from './shortcuts.js';
 import { Toolbar } from './toolbar.js';
+import { noticeUnfinishedUploads } from './unfinished.js';
 import { idle, whenStored } from './upload.js';
 import { Uploader } from './uploader.js';
 
@@ -62,6 +63,8 @@ export class Folder {
     this.listing = new Listing({ prefix: '', search: '', order: storedOrder() }, () => {});
     /** @type {OpenedFile | null} */
     this.opened = null;
+    /** @type {{scrollY: number, first: string, last: string} | null} where the list was when the viewer opened, and what that has shown */
+    this.viewed = null;
     this.selection = new Selection();
     /** @type {Map<string, number>} how far each list was scrolled */
     this.places = new Map();
@@ -77,10 +80,11 @@ export class Folder {
     this.quota = new QuotaLine();
     this.state = el('p.soft', { role: 'status' });
     this.message = el('div', {});
+    this.unfinished = el('div', {});
     this.grid = el('div.grid', { role: 'grid', 'aria-label': 'Files', 'aria-multiselectable': 'true', onkeydown: (/** @type {KeyboardEvent} */ event) => followKey(this, event) },
       this.heads.element, this.rows.box);
     this.element = el('section.files', { 'aria-label': 'Files' }, el('div.bar', {}, this.crumbs, this.search, this.toolbar.element),
-      this.quota.element, this.limit, this.grid, this.message, this.state, this.uploader.files, this.uploader.folder);
+      this.quota.element, this.limit, this.grid, this.message, this.state, this.unfinished, this.uploader.files, this.uploader.folder);
     this.timer = setInterval(() => { if (!document.hidden) this.lookAgain(); }, AGAIN_MS);
     this.onfocus = () => this.lookAgain();
     addEventListener('focus', this.onfocus);
@@ -108,7 +112,11 @@ export class Folder {
    * @param {string} path
    */
   follow(path) {
-    const { prefix, file, search } = parse(path);
+    const wanted = parse(path);
+    const { file } = wanted;
+    // What a search has found opens over its results.
+    const isFound = this.listing.search !== '' && this.listing.items.some(({ name }) => name === file);
+    const { prefix, search } = isFound ? this.listing : wanted;
     // Navigating while typing cancels the pending search.
     clearTimeout(this.typing);
     if (this.search.value.trim() !== search) this.search.value = search;
@@ -121,6 +129,22 @@ export class Folder {
     }
     if (file) this.opened ??= new OpenedFile(file, this.listing, () => this.leaveFile());
     this.opened?.readAhead();
+    if (file) this.viewed = { scrollY, first: file, ...this.viewed, last: file };
+    else this.returnToPlace();
+  }
+
+  /** After the viewer, shows the list where it was, or else at the file that the user has stepped to. */
+  returnToPlace() {
+    const { viewed, listing } = this;
+    this.viewed = null;
+    if (!viewed) return;
+    // The browser restores a position and a focus of its own first.
+    requestAnimationFrame(() => {
+      if (listing !== this.listing || !this.element.isConnected) return;
+      scrollTo(0, viewed.scrollY);
+      const index = listing.items.findIndex(({ name }) => name === viewed.last);
+      if (index >= 0 && (viewed.last !== viewed.first || !viewed.scrollY)) this.rows.focus(index);
+    });
   }
 
   leaveFile() {
@@ -140,6 +164,7 @@ export class Folder {
     this.selection.set([]);
     this.read(search);
     this.quota.read(prefix);
+    this.viewed = null;
     if (!isNew && prefix === before) return;
     this.rows.current = 0;
     // After going up, the current row is the folder that the user came from.
@@ -147,6 +172,7 @@ export class Folder {
     this.search.placeholder = prefix ? 'Search in this folder' : 'Search all files';
     showPath(this.crumbs, prefix, (label, folder) => el('a', { href: `#/files/${encoded(folder)}` }, label));
     this.element.querySelector('.undo')?.remove();
+    this.showUnfinishedUploads();
     scrollTo(0, 0);
   }
 
@@ -177,6 +203,7 @@ export class Folder {
   /** Reads the list again after a change from this page, and keeps the scroll position. */
   reload() {
     this.quota.read(this.prefix);
+    this.showUnfinishedUploads();
     const { whole, sortable, search } = this.listing;
     if (whole && sortable) {
       this.listing.refresh().catch(() => {});
@@ -184,6 +211,10 @@ export class Folder {
     }
     this.places.set(this.prefix + search, scrollY);
     this.read(search);
+  }
+
+  showUnfinishedUploads() {
+    this.unfinished.replaceChildren(...(this.mayWrite ? [noticeUnfinishedUploads(this.prefix)] : []));
   }
 
   changed() {
@@ -227,6 +258,7 @@ export class Folder {
 
   draw() {
     const { listing } = this;
+    if (listing.whole) this.selection.limitTo(listing.items);
     this.rows.box.classList.toggle('tiles', this.isGrid);
     // Nothing that is hidden can get the focus.
     this.grid.hidden = !listing.items.length;

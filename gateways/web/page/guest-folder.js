@@ -1,6 +1,6 @@
 /** Adds the viewer to the page of a link to a folder. Without this script, each file opens by itself. */
 
-import { query, ROOT } from './api.js';
+import { Problem, problem, query, ROOT } from './api.js';
 import { el } from './elements.js';
 import { last } from './format.js';
 import { showThumbnail } from './thumbnails.js';
@@ -17,10 +17,23 @@ const LISTING_MS = 10_000;
  */
 const address = (file, parameters = {}) => `./${encodeURIComponent(last(file.name))}${query(parameters)}`;
 
+/**
+ * A machine tells a guest in plain text why a link does not work, such as that it has ended. A proxy would answer in HTML.
+ * @param {number} status
+ * @param {string} text
+ */
+function explain(status, text) {
+  if (status === 401) return new Problem('This link has ended, or needs its password again. Reload the page.', 'link', status);
+  const general = problem(status, text);
+  if (!text || text.trimStart().startsWith('<')) return general;
+  return new Problem(text, general.kind === 'missing' ? 'link' : general.kind, status);
+}
+
 /** @type {import('./source.js').Source} */
 const LINK = {
   address,
   headers: () => ({}),
+  explain,
   direct: async (file) => address(file),
   download: (file) => el('a', { href: address(file, { save: '1' }), download: true }).click(),
 };

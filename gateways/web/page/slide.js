@@ -6,6 +6,7 @@ import { el } from './elements.js';
 import { bytes, kind, last } from './format.js';
 import { fetchFile } from './source.js';
 import { hasThumbnail, toPicture } from './thumbnails.js';
+import { takeOrientation, turnUpright } from './upright.js';
 
 /** @typedef {import('./source.js').Listed} Listed */
 /** @typedef {import('./source.js').Source} Source */
@@ -121,14 +122,28 @@ export class Slide {
   }
 
   async showOriginal() {
-    const src = await this.source.direct(this.file);
-    this.stop.signal.throwIfAborted();
-    const picture = this.picture(src);
+    // Unlike an animation, a still WebP has a preview, and that is upright.
+    const isStillWebp = this.isReduced && this.file.type === 'image/webp';
+    const picture = isStillWebp ? await this.fetchUpright() : await this.loadDirectly();
     this.stop.signal.addEventListener('abort', () => picture.removeAttribute('src'));
     // The preview stays until the original is complete.
     if (this.isReduced) await picture.decode().catch(() => {});
     this.isReduced = false;
     this.show(picture);
+  }
+
+  async loadDirectly() {
+    const src = await this.source.direct(this.file);
+    this.stop.signal.throwIfAborted();
+    return this.picture(src);
+  }
+
+  async fetchUpright() {
+    const content = await (await this.fetch()).arrayBuffer();
+    const orientation = takeOrientation(content);
+    const picture = this.picture(this.toUrl(new Blob([content], { type: 'image/webp' })));
+    turnUpright(picture, this.element, orientation);
+    return picture;
   }
 
   /**

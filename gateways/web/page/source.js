@@ -14,12 +14,14 @@ import { encoded } from './format.js';
  * @property {() => Record<string, string>} headers
  * @property {(file: Listed) => Promise<string>} direct for an element that fetches by itself
  * @property {(file: Listed) => unknown} download
+ * @property {(status: number, text: string) => Error} explain describes an answer with an error status
  */
 
 /** @type {Source} */
 export const SESSION = {
   address: ({ name, view }, parameters = {}) => `${ROOT}/files/${encoded(name)}${query({ ...view, ...parameters })}`,
   headers: () => usualHeaders(),
+  explain: refusal,
   // That module brings the tray of uploads, for which the pages of guests have no place.
   direct: async ({ name, view }) => (await import('./download.js')).addressOf(name, view),
   download: async ({ name, view }) => (await import('./download.js')).download(name, view),
@@ -37,6 +39,6 @@ export async function fetchFile(source, file, signal, { parameters, headers } = 
   const response = await fetch(source.address(file, parameters), { signal, headers: { ...source.headers(), ...headers } });
   // An empty file has no range that could be sent.
   if (response.status === 416) return new Response('');
-  if (!response.ok) throw refusal(response.status, await response.text());
+  if (!response.ok) throw source.explain(response.status, await response.text());
   return response;
 }

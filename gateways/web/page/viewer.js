@@ -1,4 +1,4 @@
-/** Shows one file over the whole screen. Arrows, keys and swipes step through the files of its folder. Needs no session. */
+/** Shows one file over the whole screen. Arrows, keys and swipes step through the files of its folder or search. Needs no session. */
 
 import { open } from './dialog.js';
 import { el, icon, say } from './elements.js';
