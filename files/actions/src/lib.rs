@@ -3,6 +3,7 @@
 //! # Layout
 //! - [`copy`], [`remove`], [`undo`], [`rollback`]: each makes a `Plan`, which the caller shows or confirms, and then runs it. An
 //!   [`Observer`] gets each step, and the [`Outcome`] has the failures
+//! - [`versions`]: those of a file, also under its former names; [`purge`]: drops old ones
 //! - [`Consequences`]: what any other change would do, and the question that a harmful one needs answered
 //! - [`folder`]: makes an empty one; [`other_name`]: what to call something whose name is taken
 //! - `names`: reads many names; `clash`: finds files that would have the name of a folder; [`condition`]: checks one for a dry run
@@ -33,6 +34,7 @@ pub mod look_alike;
 mod names;
 pub mod other_name;
 mod outcome;
+pub mod purge;
 pub mod quota;
 pub mod remove;
 pub mod retention;
@@ -42,6 +44,7 @@ pub mod settings;
 pub mod smb_setup;
 pub mod text;
 pub mod undo;
+pub mod versions;
 pub mod webdav_setup;
 
 pub use consequences::Consequences;

@@ -8,13 +8,13 @@ import { coded, el } from './elements.js';
 
 /**
  * Asks for the consequences of a request, and sends it if there are none or the user agrees. Resolves to null if the user does not.
- * @param {{title: string, button: string, method: string, path: string, body?: object}} change
+ * @param {{title: string, button: string, method: string, path: string, body?: object, timeout?: number}} change
  * @returns {Promise<{answer: any} | null>}
  */
-export async function confirmAndSend({ title, button, method, path, body = {} }) {
+export async function confirmAndSend({ title, button, method, path, body = {}, timeout }) {
   /** @type {Consequences} */
-  const { lines, question } = await ask(method, path, { ...body, dry_run: true });
-  const send = () => ask(method, path, { ...body, confirmed: question !== null });
+  const { lines, question } = await ask(method, path, { ...body, dry_run: true }, { timeout });
+  const send = () => ask(method, path, { ...body, confirmed: question !== null }, { timeout });
   if (!lines.length && question === null) return { answer: await send() };
   const content = [
     el('ul.consequences', {}, lines.map((line) => el('li', {}, coded(capitalize(line))))),

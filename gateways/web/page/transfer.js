@@ -5,6 +5,7 @@ import { FolderChooser } from './chooser.js';
 import { askAboutClash } from './clash.js';
 import { el, say } from './elements.js';
 import { counted, last, number, parent } from './format.js';
+import { keepParents } from './keep-folders.js';
 import { may } from './session.js';
 import { spell } from './spelling.js';
 
@@ -81,6 +82,7 @@ class Job {
   async run(folder, { send, dialog, signal }) {
     let steps = await this.plan(folder);
     const with_rights = this.verb === 'move' && await askAboutRights(steps, dialog, signal);
+    if (this.verb === 'move') await keepParents(steps.map(({ from }) => from), signal);
     const memory = { isForAll: true };
     /** @type {Step[]} */
     const clashes = [];

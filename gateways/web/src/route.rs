@@ -23,7 +23,7 @@ use crate::answer::{protect, status};
 use crate::body::read_json;
 use crate::files::archive::Selection;
 use crate::files::copy::{self, Source};
-use crate::files::{archive, change, get, list, past, put, quota, rollback, versions};
+use crate::files::{archive, change, get, list, past, purge, put, quota, rollback, versions};
 use crate::guard::{Cors, Guard};
 use crate::links::guest;
 use crate::logins::provider;
@@ -272,6 +272,14 @@ impl Page {
             }
             ("GET", "/api/retained") => versions::retained(client, call.query("name")).await,
             ("GET", "/api/deleted") => versions::deleted(client, call).await,
+            ("POST", "/api/deleted") => {
+                Box::pin(versions::undelete(client, self.read_body(call, body).await?)).await
+            }
+            ("POST", "/api/purge") => Box::pin(purge::run(client, self.read_body(call, body).await?)).await,
+            ("POST", "/api/missing") => {
+                let names = self.read_long_json(call, session, Rights::READ, body).await?;
+                Box::pin(list::list_missing(client, names)).await
+            }
             ("GET", "/api/versions") => versions::versions(client, call).await,
             ("POST", "/api/undo") => {
                 let undo = self.read_long_json(call, session, Rights::WRITE, body).await?;
@@ -351,7 +359,7 @@ impl Page {
                 let name = decoded(name)?;
                 match (method, what) {
                     ("DELETE", "links") => self.end_link(session, &name).await,
-                    ("DELETE", "snapshots") => past::remove_snapshot(client, &name).await,
+                    ("DELETE", "snapshots") => past::remove_snapshot(client, call, &name).await,
                     ("PUT", "settings") => {
                         session.check_administrator().await?;
                         self.change_setting(session, &name, self.read_body(call, body).await?).await

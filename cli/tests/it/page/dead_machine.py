@@ -29,7 +29,7 @@ def film():
 
 def begin(page, path):
     """Drops the film into the open folder, and waits until a tenth of it has been sent."""
-    shown(page, "Nothing in here yet")
+    page.locator(".files .empty").wait_for()
     drop(page, path)
     until(page, lambda: page.get_by_label("All uploads").evaluate("bar => bar.value") >= 0.1, SENT_WITHIN_MS)
 

@@ -23,6 +23,7 @@ DELAY = """() => {
     window.fetch = (address, options) => {
         if (address !== '/api/delete') return fetch(address, options);
         window.fetch = fetch;
+        document.body.dataset.delayed = '';
         return new Promise((_, reject) => {
             options.signal.addEventListener('abort', () => {
                 document.body.dataset.stopped = '';
@@ -141,6 +142,7 @@ def changes(page):
     page.evaluate(DELAY)
     page.get_by_role("button", name="Delete", exact=True).click()
     page.get_by_role("button", name="Delete 13 files").click()
+    page.locator("body[data-delayed]").wait_for()
     page.get_by_role("button", name="Cancel").click()
     page.locator("body[data-stopped]").wait_for()
     page.get_by_label("Select trip").check()
@@ -177,7 +179,7 @@ def gives(page):
 def makes_folder(page):
     """A new folder stays although nothing is in it."""
     visit(page, "files/spare/")
-    shown(page, "Nothing in here yet")
+    shown(page, "No such folder")
     page.get_by_role("button", name="New folder").click()
     page.get_by_label("Name", exact=True).fill("empty")
     page.keyboard.press("Enter")

@@ -75,7 +75,7 @@ def leave(page):
 def plays(page):
     """Hears the end of a long sound, for which the beginning is not needed, and sees a film."""
     visit(page, "files/recordings/")
-    shown(page, "Nothing in here yet")
+    shown(page, "No such folder")
     drop(page, sound(), film(page))
     shown(page, "2 files stored")
     page.locator("#tray").get_by_role("button", name="Close").click()
