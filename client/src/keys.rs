@@ -201,6 +201,14 @@ impl Client {
         Ok(keys.into_iter().find(|key| key.name == name))
     }
 
+    /// Returns the key of this client as [`Client::find_holder`] does. `None` if it has the token, or neither.
+    pub async fn find_own_key(&self) -> Result<Option<KeyInfo>, AskError> {
+        match &self.0.key_name {
+            Some(name) => self.find_holder(name).await,
+            None => Ok(None),
+        }
+    }
+
     /// As [`Client::keys`], and finds the rights to places that are gone.
     pub async fn keys_with_gone(&self) -> Result<Vec<KeyInfo>, AskError> {
         self.read_keys(ReadKeys { finds_gone: true, ..ReadKeys::default() }).await

@@ -181,6 +181,8 @@ pub struct Client(Arc<Inner>, Option<Arc<View>>);
 struct Inner {
     world: World,
     channels: Channels,
+    /// `None` unless the client acts with the key of a person or program.
+    key_name: Option<String>,
     queue_servers: Arc<queue_servers::QueueServers>,
     operations: operation::Operations,
     patience: Duration,
@@ -222,6 +224,7 @@ impl Client {
         }
         let reached = |typed: String| address::reached(&typed).map_err(|_| ConnectError::Address(typed));
         let queues = queues.into_iter().map(reached).collect::<Result<Vec<_>, _>>()?;
+        let key_name = trust.token().and_then(|token| token.client().map(str::to_owned));
         let channels = Channels::new(&world, trust).with_local_port(local_port);
         let mut queue_servers = queue_servers::QueueServers::new(&channels, &queues, &cluster, near)?;
         queue_servers.is_anonymous = by == ANONYMOUS;
@@ -237,6 +240,7 @@ impl Client {
             Arc::new(Inner {
                 world,
                 channels,
+                key_name,
                 queue_servers,
                 operations,
                 patience,

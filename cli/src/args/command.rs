@@ -155,6 +155,15 @@ pub(crate) enum Command {
         them earlier."
     )]
     Rm(Rm),
+    /// List and discard unfinished uploads
+    #[command(
+        subcommand,
+        disable_help_subcommand = true,
+        after_help = "Examples:\n  gossamer uploads ls\n  gossamer uploads rm films/\n\n\
+        The web UI, upload links and S3 clients send files in parts, which count towards quotas until the upload is completed or \
+        discarded, or for a week. An interrupted `gossamer put` is not listed, because it counts towards none; run it again to resume."
+    )]
+    Uploads(super::UploadsAction),
     #[command(flatten)]
     History(History),
     /// Limit the size of a bucket, or its number of files

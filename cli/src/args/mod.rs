@@ -43,6 +43,7 @@ pub(crate) mod time;
 mod topics;
 #[cfg(feature = "servers")]
 mod trust;
+mod uploads;
 #[cfg(feature = "servers")]
 mod volumes;
 
@@ -74,6 +75,7 @@ pub(crate) use quota::QuotaAction;
 pub(crate) use snapshot_schedule::{ScheduleAction, ScheduleOptions};
 pub(crate) use subscriptions::{Hook, HookAction, Mirror, MirrorAction};
 pub(crate) use topics::{Chat, Pub, Sub};
+pub(crate) use uploads::UploadsAction;
 #[cfg(feature = "servers")]
 pub(crate) use {
     backup::{

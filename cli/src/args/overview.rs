@@ -6,7 +6,10 @@ use clap::{Command, Error};
 /// Each heading with its commands.
 const TASKS: [(&str, &str); 9] = [
     ("Get started", "up demo dev login logout connect"),
-    ("Work with files", "put get sync pair cat ls du find stat mkdir cp mv rm mount mounts share volumes"),
+    (
+        "Work with files",
+        "put get sync pair cat ls du find stat mkdir cp mv rm uploads mount mounts share volumes",
+    ),
     ("Restore files", "undo rollback snapshot backup bucket purge recover rescue"),
     ("Manage access", "access key group admin invite provider link session token trust audit"),
     ("Follow changes and messages", "watch hook mirror sub pub chat relay"),

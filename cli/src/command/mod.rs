@@ -104,6 +104,7 @@ mod tree;
 mod trust;
 #[cfg(feature = "servers")]
 mod up;
+mod uploads;
 mod verify;
 #[cfg(feature = "servers")]
 mod volumes;
@@ -196,6 +197,7 @@ async fn run_client(mut common: Common, mut command: Command) -> Result<(), Fail
         }
         Command::Mkdir { folders, .. } => Box::pin(mkdir::run(common, &folders)).await,
         Command::Rm(rm) => rm::run(common, rm).await,
+        Command::Uploads(action) => Box::pin(uploads::run(common, action)).await,
         Command::History(command) => Box::pin(history::run(common, command)).await,
         Command::Quota(action) => Box::pin(quota::run(common, action)).await,
         Command::Link(link) => link::run(common, link).await,

@@ -2,13 +2,14 @@
 
 use gossamer_actions::purge::{Plan, Reach};
 use gossamer_client::Client;
+use gossamer_client::folders::as_folder;
 use gossamer_client::history::Purged;
 use serde::Serialize;
 
 use super::scopes;
 use crate::args::{Common, Purge};
 use crate::command::consent::Consent;
-use crate::command::{client, full_entry};
+use crate::command::{client, full_entry, prefix, uploads};
 use crate::failure::{Failure, NOT_FOUND};
 use crate::failures::one_by_one;
 use crate::show::progress::Bar;
@@ -29,6 +30,8 @@ struct Row<'a> {
 pub(super) async fn run(common: &Common, purge: Purge) -> Result<(), Failure> {
     let names = purge.names.iter().map(|given| full_entry(given)).collect::<Result<Vec<_>, _>>()?;
     let client = client(common).await?;
+    let folders: Vec<String> = names.iter().map(|name| as_folder(name)).collect();
+    Box::pin(uploads::tell_remaining(common, &client, &folders)).await;
     let mut found = Vec::new();
     for name in &names {
         // If a file and a folder have had this name, the folder has to be named with its slash.

@@ -4,13 +4,14 @@ use futures_util::TryStreamExt;
 use gossamer_actions::remove::{BareName, Plan};
 use gossamer_actions::rights::find_folder_links;
 use gossamer_actions::{Error, Observer};
+use gossamer_client::folders::as_folder;
 use gossamer_client::history::HistorySelection;
 use gossamer_client::{Client, Info, Kind};
 
 use super::{Removed, say};
 use crate::args::{Common, Rm};
-use crate::command::client;
 use crate::command::prefix::first_of;
+use crate::command::{client, uploads};
 use crate::failure::{Failure, combine};
 use crate::failures::{self, say_failed};
 use crate::show::output::Output;
@@ -28,6 +29,7 @@ pub(super) async fn run(common: &Common, rm: &Rm, names: Vec<String>) -> Result<
             look_alike::explain(&client, &name, Failure::from(&*missing)).await.named(Some(&name), None);
     }
     drop(looking);
+    Box::pin(uploads::tell_remaining(common, &client, &list_folders(&plan))).await;
     let scopes = plan.scopes();
     if scopes.is_empty() {
         if names.len() > 1 {
@@ -56,6 +58,13 @@ pub(super) async fn run(common: &Common, rm: &Rm, names: Vec<String>) -> Result<
     }
     say_failed(common, outcome.failures.kept())?;
     failures::end(common, &outcome.failures, &done)
+}
+
+/// A folder that has nothing but unfinished uploads counts as missing.
+fn list_folders(plan: &Plan) -> Vec<String> {
+    let missing = plan.failures.iter().filter(|failure| failure.kind == Kind::NotFound);
+    let missing = missing.filter_map(|failure| failure.name.as_deref()).map(as_folder);
+    plan.folders.iter().map(|folder| folder.name.clone()).chain(missing).collect()
 }
 
 async fn tell_links(client: &Client, plan: &Plan) -> Result<(), Failure> {

@@ -31,6 +31,7 @@ mod status;
 mod streams;
 mod typed;
 mod up_as_service;
+mod uploads;
 
 use std::ffi::OsStr;
 use std::io::Write;

@@ -1,0 +1,38 @@
+//! `uploads`, and what `rm -r` and `purge` say about them.
+
+use gossamer_client::{Bytes, BytesSource, Client, Config, ObjectOptions, World};
+use gossamer_proto::name::internal;
+
+use crate::cluster::Cluster;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn are_named_listed_and_discarded() {
+    let cluster = Cluster::start(1);
+    cluster.run(&["quota", "set", "films/", "--size", "1MiB"]).ok();
+    let client = Client::new(Config::new(World::real(), vec![cluster.queue_addrs()])).unwrap();
+    for (name, content) in [
+        (internal::upload("films/trip/a", "0a"), ""),
+        (internal::part("films/trip/a", "0a", 1), "Rome"),
+        (internal::part("films/trip/a", "0a", 2), "Oslo"),
+        // Its upload is gone.
+        (internal::part("films/trip/b", "0b", 1), "Bern"),
+    ] {
+        let source = BytesSource::new(Bytes::from_static(content.as_bytes()));
+        client.put_object(&name, source, ObjectOptions::default()).await.unwrap();
+    }
+    for command in [&["rm", "-r"][..], &["purge"]] {
+        let said = cluster.run(&[command, &["--yes", "films/trip/"]].concat()).stderr;
+        assert!(said.contains("films/trip/ still has 2 unfinished uploads (12 B)"), "{said}");
+    }
+    let list_sizes = || {
+        let listed = cluster.run(&["uploads", "ls", "--json"]).ok().json();
+        listed.iter().map(|upload| upload["stored_bytes"].as_u64().unwrap()).collect::<Vec<_>>()
+    };
+    assert_eq!(list_sizes(), [8, 4]);
+    cluster.run(&["uploads", "rm", "films/"]).fails(2, "add --yes to discard 2 unfinished uploads");
+    cluster.run(&["uploads", "rm", "--yes", "films/", "--id", "0a"]).ok();
+    assert_eq!(list_sizes(), [4]);
+    cluster.run(&["uploads", "rm", "--yes", "films/trip"]).ok();
+    cluster.run(&["uploads", "rm", "--yes", "films/"]).fails(3, "no such unfinished upload");
+    assert_eq!(cluster.run(&["quota", "ls", "--json"]).ok().json()[0]["used_bytes"], 0);
+}

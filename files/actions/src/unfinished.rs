@@ -1,0 +1,163 @@
+//! Lists and discards uploads in parts that were begun and not completed: those of the web UI, of guests and of S3 clients (ADR 158).
+//!
+//! # Invariants
+//! - A client sees the uploads in the folders that it may read, and discards those in which it may write.
+//! - Only an upload that was listed can be discarded, so no other internal record is ever removed.
+//!
+//! # What it does not guarantee
+//! - An upload that is still running looks like one that was interrupted.
+
+use gossamer_client::{Client, Kind, parts};
+use gossamer_proto::name::internal::{self, MARK};
+use gossamer_proto::name::{self, is_folder};
+use gossamer_proto::rights::{self, Rights};
+use gossamer_proto::v1::{List, Listed};
+use serde::Serialize;
+
+use crate::names::is_file;
+use crate::text::size;
+use crate::{Consequences, Error, usage};
+
+/// Gateways keep records of their own here, such as sign-outs, whose names look like those of uploads.
+const GATEWAY_RECORDS: &str = "0.0.0.0/";
+
+/// An upload, or the parts that one has left behind. In JSON, fields are only ever added.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Upload {
+    /// The file that it is to become. A guest's upload gets its name last, and has that of its folder.
+    pub name: String,
+    /// The same as in S3.
+    pub id: String,
+    /// The size of the parts that are stored.
+    pub stored_bytes: u64,
+    /// When it was begun, or has last got a part, as Unix time in milliseconds.
+    pub modified_ms: u64,
+}
+
+impl Upload {
+    /// What one record says about its upload. `None` if it belongs to none.
+    fn of_record(record: &Listed) -> Option<Upload> {
+        let (name, rest) = internal::upload_parts(&record.name)?;
+        if name.starts_with(GATEWAY_RECORDS) {
+            return None;
+        }
+        let id = rest.split_once(MARK).map_or(rest, |(id, _)| id);
+        Some(Upload {
+            name: name.to_owned(),
+            id: id.to_owned(),
+            stored_bytes: record.size,
+            modified_ms: record.modified_ms,
+        })
+    }
+
+    /// Ends the upload and removes its parts. They have no history, so their room in a quota and in a link's limit is free at once.
+    pub async fn discard(&self, client: &Client) -> Result<(), Error> {
+        let record = internal::upload(&self.name, &self.id);
+        let mut list = Some(List { prefix: format!("{record}{MARK}"), ..List::default() });
+        // The upload is removed first, so that no part can be added later and left behind.
+        parts::remove(client.clone(), vec![record]).await?;
+        while let Some(page) = client.next_page(&mut list).await? {
+            parts::remove(client.clone(), page.into_iter().map(|part| part.name).collect()).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Lists the first `limit` uploads of a file, or in a folder and below it. The empty scope stands for everything.
+pub async fn list(client: &Client, scope: &str, limit: usize) -> Result<Vec<Upload>, Error> {
+    name::check_prefix(scope).map_err(|error| usage(format!("{scope}: {error}")))?;
+    match list_readable(client, scope, limit).await {
+        Err(error) if error.kind == Kind::Refused => {}
+        listed => return listed,
+    }
+    // The cluster lists internal names only for a client that may read the whole folder.
+    let mut uploads = Vec::new();
+    for folder in find_readable_folders(client, scope).await? {
+        let room = limit - uploads.len();
+        uploads.extend(list_readable(client, &folder, room).await?);
+    }
+    Ok(uploads)
+}
+
+async fn list_readable(client: &Client, scope: &str, limit: usize) -> Result<Vec<Upload>, Error> {
+    let prefix = if is_file(scope) { internal::upload(scope, "") } else { format!("{MARK}{scope}") };
+    let mut list = Some(List { prefix, ..List::default() });
+    let mut uploads: Vec<Upload> = Vec::new();
+    while let Some(page) = client.next_page(&mut list).await? {
+        // The parts of an upload follow it directly.
+        for next in page.iter().filter_map(Upload::of_record) {
+            if let Some(last) = uploads.last_mut().filter(|last| last.id == next.id && last.name == next.name)
+            {
+                last.stored_bytes += next.stored_bytes;
+                last.modified_ms = last.modified_ms.max(next.modified_ms);
+            } else if uploads.len() == limit {
+                return Ok(uploads);
+            } else {
+                uploads.push(next);
+            }
+        }
+    }
+    Ok(uploads)
+}
+
+/// The outermost folders within a scope that the client's key may read.
+async fn find_readable_folders(client: &Client, scope: &str) -> Result<Vec<String>, Error> {
+    let grants = client.find_own_key().await?.map(|key| key.grants).unwrap_or_default();
+    let mut folders: Vec<String> = Vec::new();
+    for (granted, held) in grants {
+        let is_readable =
+            held.has(Rights::READ) && is_folder(&granted) && rights::topics_of(&granted).is_none();
+        // Grants are sorted, so those within a folder follow it.
+        let is_inner = folders.last().is_some_and(|outer| granted.starts_with(outer.as_str()));
+        if is_readable && !is_inner && rights::contains(scope, &granted) {
+            folders.push(granted);
+        }
+    }
+    Ok(folders)
+}
+
+/// What discarding these uploads would do.
+pub fn predict_discard(uploads: &[Upload]) -> Consequences {
+    let target = match uploads {
+        [] => return Consequences::default(),
+        [upload] => format!("the unfinished upload to {}", upload.name),
+        _ => count(uploads),
+    };
+    Consequences {
+        lines: vec![
+            "what has been sent is lost, and an upload that is still running has to begin again".to_owned(),
+        ],
+        question: Some(format!("discard {target}")),
+    }
+}
+
+/// Their number and size, such as `2 unfinished uploads (56.0 MiB)`.
+pub fn describe(uploads: &[Upload]) -> String {
+    format!("{} ({})", count(uploads), size::bytes(uploads.iter().map(|upload| upload.stored_bytes).sum()))
+}
+
+fn count(uploads: &[Upload]) -> String {
+    let noun = if uploads.len() == 1 { "upload" } else { "uploads" };
+    format!("{} unfinished {noun}", size::count(uploads.len() as u64))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Discarding a sign-out would revive its session.
+    #[test]
+    fn other_internal_records_are_no_uploads() {
+        let read =
+            |name: String| Upload::of_record(&Listed { name, ..Listed::default() }).map(|upload| upload.id);
+        assert_eq!(read(internal::part("films/a", "0f", 2)).as_deref(), Some("0f"));
+        for name in [
+            internal::settings("films"),
+            internal::temporary("films/a", 1, 2),
+            internal::upload("0.0.0.0/sign-outs", "0f"),
+        ] {
+            assert_eq!(read(name), None);
+        }
+    }
+}
