@@ -4,6 +4,7 @@
  */
 
 import { ask, Problem, problem, unreachable, ROOT, usualHeaders } from './api.js';
+import { blake3 } from './blake3.js';
 import { encoded } from './format.js';
 import { follow, isAtCluster, now } from './health.js';
 
@@ -46,7 +47,7 @@ async function slot(work) {
   }
 }
 
-/** Sends a slice of a file. Only XMLHttpRequest reports the progress of an upload. */
+/** Sends a slice of a file, and returns the answer. Only XMLHttpRequest reports the progress of an upload. */
 function put(item, path, body, headers, moved) {
   return slot(() => new Promise((resolve, reject) => {
     if (item.stop.signal.aborted) return reject(new Problem('stopped', 'stopped'));
@@ -70,7 +71,7 @@ function put(item, path, body, headers, moved) {
     };
     request.onload = () => {
       end();
-      if (request.status < 300) resolve();
+      if (request.status < 300) resolve(request.responseText);
       else reject(problem(request.status, request.responseText));
     };
     request.onerror = request.onabort = () => {
@@ -143,82 +144,104 @@ async function whole(item) {
   await put(item, `/files/${encoded(item.name)}`, item.file, headers, (loaded) => { item.sent = Math.min(loaded, item.file.size); });
 }
 
+/** The address of a step of the item's upload. */
+const makePath = ({ upload, name }, step = '') => `/api/uploads/${encodeURIComponent(upload.id)}${step}?name=${encodeURIComponent(name)}`;
+
+const slicePart = ({ file, upload }, part) => file.slice((part - 1) * upload.partBytes, part * upload.partBytes);
+
+/** The cluster accepts no modification time before 1970 from a browser. */
+const findModified = ({ lastModified }) => (lastModified < 0 ? null : lastModified);
+
+/**
+ * `item.upload` is `{id, partBytes, hashes, isOwn}`. `hashes` has those of the stored parts by their numbers, and is null until these are
+ * compared with the file. One that was found on the cluster is not the item's own before that.
+ */
 async function inParts(item) {
-  const { file, name } = item;
-  const upload = item.upload ??= await begin(item);
-  const path = `/api/uploads/${encodeURIComponent(upload.id)}`;
-  const question = `?name=${encodeURIComponent(name)}`;
-  const count = Math.ceil(file.size / upload.part_bytes);
-  const size = (part) => Math.min(file.size, part * upload.part_bytes) - (part - 1) * upload.part_bytes;
-  const moving = new Map();
-  const tally = () => { item.sent = [...upload.done].reduce((sum, part) => sum + size(part), 0) + [...moving.values()].reduce((sum, sent) => sum + sent, 0); };
+  item.upload ??= await begin(item);
   try {
-    if (!upload.done) upload.done = new Set((await call(item, 'GET', path + question)).parts);
-    const missing = Array.from({ length: count }, (_, index) => index + 1).filter((part) => !upload.done.has(part));
-    const lane = async () => {
-      for (let part; (part = missing.shift()) !== undefined;) {
-        const start = (part - 1) * upload.part_bytes;
-        try {
-          await put(item, `${path}/${part}${question}`, file.slice(start, start + size(part)), {}, (loaded) => {
-            moving.set(part, Math.min(loaded, size(part)));
-            tally();
-          });
-          upload.done.add(part);
-        } catch (error) {
-          missing.length = 0;
-          throw error;
-        } finally {
-          moving.delete(part);
-          tally();
-        }
-      }
-    };
-    const lanes = await Promise.allSettled(Array.from({ length: REQUESTS }, lane));
-    const failed = lanes.find(({ status }) => status === 'rejected');
-    if (failed) throw failed.reason;
-    await call(item, 'POST', `${path}/complete${question}`, { parts: count });
-    forget(item);
+    item.upload.hashes ??= await compareParts(item);
+    if (!item.upload.hashes) {
+      // It is the upload of another file, which somebody may still want to finish.
+      Object.assign(item, { upload: null, beginsAnew: true, sent: 0 });
+      item.upload = await begin(item);
+    }
+    item.upload.isOwn = true;
+    const parts = Array.from({ length: Math.ceil(item.file.size / item.upload.partBytes) }, (_, index) => index + 1);
+    await sendParts(item, parts.filter((part) => !item.upload.hashes.has(part)));
+    // With the digest, the cluster refuses parts that another tab has put in place of these.
+    const digest = await blake3(new Blob(parts.map((part) => item.upload.hashes.get(part))));
+    await call(item, 'POST', makePath(item, '/complete'), { parts: parts.length, digest, modified_ms: findModified(item.file) });
   } catch (error) {
     // The cluster has lost the upload or some of its parts. First ask which parts it has; if that does not help, start over once.
-    if (error.kind !== 'missing' || item.asked > 2) throw error;
+    if (error.kind !== 'missing' || !item.upload || item.asked > 2) throw error;
     item.asked = (item.asked ?? 0) + 1;
-    upload.done = null;
-    if (item.asked === 2) {
-      forget(item);
-      item.upload = null;
-    }
+    item.upload.hashes = null;
+    if (item.asked === 2) Object.assign(item, { upload: null, beginsAnew: true });
     throw new Problem('Some parts have to be sent again.', 'busy');
   }
 }
 
-/**
- * The storage key for an upload's id, so that the same file, chosen again after a reload, resumes where it stopped. An upload that replaces
- * a file resumes only if the user chooses to replace it again, because another file may be there by then.
- */
-const memory = ({ file, name, replace }) => `upload${replace ? ' replacing' : ''} ${file.size} ${file.lastModified} ${name}`;
+/** Returns the hashes of the stored parts, or null if one of them is not that of the file. */
+async function compareParts(item) {
+  const { parts, hashes = [] } = await call(item, 'GET', makePath(item));
+  item.note = 'Checking what was sent before …';
+  try {
+    for (const [index, part] of parts.entries()) {
+      item.stop.signal.throwIfAborted();
+      if (await blake3(slicePart(item, part)) !== hashes[index]) return null;
+    }
+  } finally {
+    item.note = '';
+  }
+  return new Map(parts.map((part, index) => [part, hashes[index]]));
+}
 
-function forget(item) {
-  localStorage.removeItem(memory(item));
+async function sendParts(item, missing) {
+  const moving = new Map();
+  let stored = missing.reduce((rest, part) => rest - slicePart(item, part).size, item.file.size);
+  const tally = () => { item.sent = [...moving.values()].reduce((sum, sent) => sum + sent, stored); };
+  const lane = async () => {
+    for (let part; (part = missing.shift()) !== undefined;) {
+      const content = slicePart(item, part);
+      try {
+        const answer = await put(item, makePath(item, `/${part}`), content, {}, (loaded) => {
+          moving.set(part, Math.min(loaded, content.size));
+          tally();
+        });
+        // A machine of release 0.4.0 answers without the hash.
+        item.upload.hashes.set(part, answer ? JSON.parse(answer).hash : await blake3(content));
+        stored += content.size;
+      } catch (error) {
+        missing.length = 0;
+        throw error;
+      } finally {
+        moving.delete(part);
+        tally();
+      }
+    }
+  };
+  tally();
+  const lanes = await Promise.allSettled(Array.from({ length: REQUESTS }, lane));
+  const failed = lanes.find(({ status }) => status === 'rejected');
+  if (failed) throw failed.reason;
 }
 
 /** Frees the parts of an upload that was stopped. */
 export async function abandon(item) {
-  if (!item.upload) return;
-  forget(item);
-  const path = `/api/uploads/${encodeURIComponent(item.upload.id)}?name=${encodeURIComponent(item.name)}`;
+  const path = item.upload?.isOwn && makePath(item);
+  item.upload = null;
+  if (!path) return;
   try {
     await ask('DELETE', path, undefined, { base: uploadBase(item), ticket: item.ticket });
-  } catch { /* the cluster drops them by itself */ }
+  } catch { /* it stays among the unfinished uploads */ }
 }
 
+/** Begins an upload, or finds an unfinished one of the same name and size. */
 async function begin(item) {
-  const { file, name, replace } = item;
-  const kept = JSON.parse(localStorage.getItem(memory(item)) ?? 'null');
-  if (kept) return { ...kept, done: null };
-  // The cluster accepts no modification time before 1970 from a browser.
-  const modified = file.lastModified < 0 ? null : file.lastModified;
-  const { upload, part_bytes, ticket } = await call(item, 'POST', '/api/uploads', { name, size: file.size, modified_ms: modified, replace: Boolean(replace) });
+  const { file, name } = item;
+  const request = { name, size: file.size, modified_ms: findModified(file), replace: Boolean(item.replace), resume: !item.beginsAnew };
+  const { upload, part_bytes, ticket, is_resumed } = await call(item, 'POST', '/api/uploads', request);
   item.ticket = ticket ?? item.ticket;
-  localStorage.setItem(memory(item), JSON.stringify({ id: upload, part_bytes }));
-  return { id: upload, part_bytes, done: new Set() };
+  item.beginsAnew = false;
+  return { id: upload, partBytes: part_bytes, hashes: is_resumed ? null : new Map(), isOwn: !is_resumed };
 }

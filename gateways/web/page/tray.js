@@ -1,9 +1,9 @@
 /** The tray that shows the uploads: a summary line, the active ones, and those that need a decision. */
 
-import { askAboutClash } from './clash.js';
+import { ClashQuestion } from './clash.js';
 import { el, icon, say } from './elements.js';
 import { bytes, counted, last, number, span } from './format.js';
-import { again, idle, keepBoth, skip, stop, uploads } from './upload.js';
+import { again, clear, decide, idle, skip, stop, uploads } from './upload.js';
 
 const DRAWN_MS = 300;
 
@@ -16,40 +16,51 @@ const spoken = el('p.hidden', { role: 'status' });
 const rest = el('p.soft', {});
 const bar = el('progress', { max: 1, 'aria-label': 'All uploads' });
 const active = el('ul.active', {});
-const there = el('div', {});
-const failed = el('div', {});
-const close = el('button.quiet.only-icon', { type: 'button', 'aria-label': 'Close', onclick: () => { tray.hidden = true; } }, icon('close'));
+const question = new ClashQuestion();
+const failures = el('p.error', {});
+const failedNames = el('ul.failed', {});
+const leaveOut = el('button', { type: 'button', onclick: () => skip([...uploads.failed]) }, 'Leave out');
+const tryAgain = el('button', { type: 'button', onclick: () => again([...uploads.failed].filter((item) => item.file)) }, 'Try again');
+const failed = el('div', {}, failures, failedNames, el('div.actions', {}, leaveOut, tryAgain));
+const close = el('button.quiet.only-icon', { type: 'button', 'aria-label': 'Close', onclick: dismiss }, icon('close'));
 const halt = el('button.quiet', { type: 'button', onclick: stop }, 'Stop');
-tray.append(el('div.heading', {}, summary, halt, close), bar, rest, spoken, active, there, failed);
+tray.append(el('div.heading', {}, summary, halt, close), bar, rest, spoken, active, question.element, failed);
 
 let timer = null;
-let shown = '';
-const answering = { isForAll: true };
+let isClosed = false;
+/** The failed items that are listed by name. */
+let listed = [];
+
+/** Shows the tray again if the user has closed it. */
+export function reveal() {
+  isClosed = false;
+}
+
+/** Running uploads go on, and the tray returns at their end if some need an answer. */
+function dismiss() {
+  isClosed = true;
+  if (idle()) clear();
+  else draw();
+}
 
 /** Shows the uploads as they are now, and goes on for as long as there are some. */
 export function draw() {
-  if (uploads.count === 0) {
-    tray.hidden = true;
-    shown = '';
-    return;
-  }
   const busy = !idle();
   const open = uploads.failed.size + uploads.there.size;
-  if (busy) tray.hidden = false;
-  if (open) tray.hidden = false;
+  tray.hidden = uploads.count === 0 || (isClosed && (busy || !open));
   const sent = uploads.storedBytes + [...uploads.active].reduce((sum, item) => sum + item.sent, 0);
   const left = uploads.bytes - sent;
   const speed = pace(sent);
   const done = `${uploads.stored ? counted(uploads.stored, uploads.unit) : 'Nothing'} stored${uploads.into && ` in ${last(uploads.into)}`}`;
-  bar.value = uploads.bytes ? sent / uploads.bytes : uploads.stored / uploads.count;
+  bar.value = uploads.bytes ? sent / uploads.bytes : uploads.stored / Math.max(1, uploads.count);
   bar.hidden = !busy;
   halt.hidden = !busy;
-  close.hidden = busy || open > 0;
   say(summary, busy ? `Storing ${number(uploads.stored)} of ${counted(uploads.count, uploads.unit)}` : done);
   say(rest, busy ? `${bytes(sent)} of ${bytes(uploads.bytes)}${speed > 0 ? `, ${bytes(speed)}/s, ${span(left / speed)} left` : ''}` : renamed());
   say(spoken, busy ? `Storing ${counted(uploads.count, uploads.unit)}` : `${done}${open ? `, ${number(open)} need an answer` : ''}`);
   list();
-  questions();
+  drawQuestion();
+  drawFailures();
   clearTimeout(timer);
   if (busy) timer = setTimeout(draw, DRAWN_MS);
 }
@@ -83,21 +94,32 @@ function list() {
   });
 }
 
-/** Redraws the questions only if they have changed, so that a button does not vanish under a click. */
-function questions() {
-  const key = `${uploads.there.size} ${uploads.failed.size}`;
-  if (key === shown) return;
-  shown = key;
-  const button = (label, onclick) => el('button', { type: 'button', onclick }, label);
-  const exist = [...uploads.there];
-  const acts = { skip, replace: (items) => again(items, true), both: keepBoth };
-  if (!exist.length) answering.isForAll = true;
-  there.replaceChildren(...exist.length ? [askAboutClash(exist.map(({ name, wanted }) => wanted ?? name), (answer, count) => acts[answer](exist.slice(0, count)), answering)] : []);
-  const broken = [...uploads.failed];
-  failed.replaceChildren(...broken.length ? [
-    el('p.error', {}, `${counted(broken.length, uploads.unit)} could not be stored:`),
-    el('ul.failed', {}, broken.slice(0, LISTED).map((item) => el('li', {}, el('b', {}, last(item.name)), ` ${item.error}`)),
-      broken.length > LISTED && el('li', {}, `and ${number(broken.length - LISTED)} more`)),
-    el('div.actions', {}, button('Leave out', () => skip(broken)), broken.some((item) => item.file) && button('Try again', () => again(broken.filter((item) => item.file)))),
-  ] : []);
+/** Asks about one drop at a time. An answer for all of it also applies to its files that have not been tried yet. */
+function drawQuestion() {
+  const [first] = uploads.there;
+  question.element.hidden = !first;
+  if (!first) {
+    if (idle()) question.reset();
+    return;
+  }
+  const { drop } = first;
+  const items = [...uploads.there].filter((item) => item.drop === drop);
+  const answered = (answer, count, isForAll) => {
+    if (isForAll) drop.answer = answer;
+    decide(items.slice(0, count), answer);
+  };
+  const clashes = items.map(({ name, wanted, file }) => ({ name: wanted ?? name, source: file }));
+  question.show(clashes, answered, { mayGrow: drop.open > 0 || !drop.isRead });
+}
+
+/** The buttons are never replaced, so that none vanishes under a click. */
+function drawFailures() {
+  const items = [...uploads.failed];
+  failed.hidden = !items.length;
+  tryAgain.hidden = !items.some((item) => item.file);
+  say(failures, `${counted(items.length, uploads.unit)} could not be stored${items.length > LISTED ? ', among them' : ''}:`);
+  const first = items.slice(0, LISTED);
+  if (first.length === listed.length && first.every((item, index) => item === listed[index])) return;
+  listed = first;
+  failedNames.replaceChildren(...listed.map((item) => el('li', {}, el('b', {}, last(item.name)), ` ${item.error}`)));
 }

@@ -16,17 +16,15 @@ export class Uploader {
     /** @type {HTMLInputElement} */
     this.folder = el('input', { type: 'file', webkitdirectory: true, hidden: true, onchange: () => this.take(this.folder) });
     /** @param {AsyncIterable<unknown[]>} batches */
-    const store = async (batches) => {
-      const target = this.openTarget();
-      for await (const files of batches) add(files, target);
-    };
+    const store = (batches) => add(batches, this.openTarget());
     /** @type {() => void} */
     this.end = whenDropped(() => place.mayWrite, store, () => this.refuse());
   }
 
   /** @param {HTMLInputElement} picker */
   take(picker) {
-    add([...picker.files ?? []].map((file) => ({ file, path: file.webkitRelativePath || file.name })), this.openTarget());
+    const files = [...picker.files ?? []].map((file) => ({ file, path: file.webkitRelativePath || file.name }));
+    add([files], this.openTarget());
     picker.value = '';
   }
 

@@ -37,10 +37,10 @@ pub(crate) fn spell(call: &Call) -> Result<Response<Body>, Refusal> {
     Ok(json(&serde_json::json!({ "name": name })))
 }
 
-/// `GET /api/other-name`: a name for a file whose `name` is taken, with a number above `after`. It is not reserved.
+/// `GET /api/other-name`: a name for a file or folder whose `name` is taken, with a number above `after`. It is not reserved.
 pub(crate) async fn find_other(client: &Client, call: &Call) -> Result<Response<Body>, Refusal> {
     let taken = call.query("name");
-    name::check(taken)?;
+    if name::is_folder(taken) { name::check_scope(taken) } else { name::check(taken) }?;
     let after = u32::try_from(call.number("after")?.unwrap_or_default());
     let mut others =
         OtherNames::new(taken).after(after.map_err(|_| Refusal::invalid("`after` is too large"))?);

@@ -1,10 +1,16 @@
 //! Large files, which browsers upload in parts. Everything about an upload is in the cluster, so any machine can go on with it.
 //!
 //! Parts are stored as those of S3 clients are: [`gossamer_client::parts`].
+//!
+//! # Invariants
+//! - A request that completes an upload with a digest stores exactly the parts that its sender means, whoever else has sent some (ADR 158).
 
+use std::cmp::Reverse;
+
+use gossamer_actions::unfinished;
 use gossamer_client::parts::{self, StoredSource, Tree};
 use gossamer_client::quota::Quotas;
-use gossamer_client::{Client, Condition, DeleteError, Object, ObjectOptions};
+use gossamer_client::{Client, Condition, DeleteError, Hash, Object, ObjectOptions};
 use gossamer_proto::limits::{CHUNK_BYTES, FILE_BYTES, LIST_PAGE};
 use gossamer_proto::name::{self, internal};
 use gossamer_proto::serving::sent::Sent;
@@ -27,6 +33,8 @@ const MIN_PART_BYTES: u64 = 16 << 20;
 const MAX_PARTS: u64 = 10_000;
 /// The name of the property in which the record of an upload stores its [`Plan`].
 const PLAN_PROPERTY: &str = "x-gossamer-upload";
+/// Maximum number of uploads of one name among which one to resume is looked for.
+const MAX_CANDIDATES: usize = 32;
 
 /// The request that begins an upload.
 #[derive(Deserialize)]
@@ -34,6 +42,15 @@ pub(crate) struct Begin {
     pub(crate) name: String,
     #[serde(flatten)]
     pub(crate) plan: Plan,
+}
+
+#[derive(Deserialize)]
+struct BeginOrResume {
+    #[serde(flatten)]
+    begin: Begin,
+    /// Asks for an unfinished upload of the same name and size, if there is one. The browser then has to compare its parts with the file.
+    #[serde(default)]
+    resume: bool,
 }
 
 /// The properties of the file, as they were given when the upload began.
@@ -50,11 +67,34 @@ struct BeginResponse<'a> {
     upload: &'a str,
     part_bytes: u64,
     ticket: String,
+    is_resumed: bool,
 }
 
 #[derive(Deserialize)]
 struct Complete {
     parts: u64,
+    /// The BLAKE3 of the hashes of all parts, each in hexadecimal.
+    digest: Option<String>,
+    /// It replaces that of the plan, which may be that of another copy of the file.
+    modified_ms: Option<u64>,
+}
+
+impl Complete {
+    /// Stands for this content of this upload, in the ETag and as the id of the operation.
+    fn identify(&self, upload_id: &str) -> String {
+        match &self.digest {
+            Some(digest) => hex(&Hash::of(format!("{upload_id}{digest}").as_bytes()).as_bytes()[..16]),
+            None => upload_id.to_owned(),
+        }
+    }
+
+    fn check_digest(&self, parts: &[Object]) -> Result<(), Refusal> {
+        let hashes: String = parts.iter().map(|part| part.info.blake3.to_string()).collect();
+        if self.digest.as_ref().is_some_and(|digest| *digest != Hash::of(hashes.as_bytes()).to_string()) {
+            return Err(Refusal::missing("some parts of this upload are those of another file"));
+        }
+        Ok(())
+    }
 }
 
 /// An upload that was begun, with the client that goes on with it.
@@ -66,6 +106,12 @@ pub(crate) struct Upload<'a> {
 }
 
 impl Plan {
+    /// `None` if this is the record of an S3 client's upload.
+    pub(crate) fn of_record(record: &Object) -> Option<Plan> {
+        let property = record.given.headers.iter().find(|header| header.name == PLAN_PROPERTY)?;
+        serde_json::from_str(&property.value).ok()
+    }
+
     /// The length of all parts but the last: a whole number of chunks, so that parts are joined without being read.
     pub(crate) fn part_bytes(self) -> u64 {
         self.size.div_ceil(MAX_PARTS).next_multiple_of(CHUNK_BYTES as u64).max(MIN_PART_BYTES)
@@ -92,7 +138,7 @@ impl Page {
     /// `POST /api/uploads`.
     pub(crate) async fn begin_upload(&self, call: &Call, body: Sent) -> Result<Response<Body>, Refusal> {
         self.check_any_access(call).await?;
-        let Begin { name, mut plan } = read_json(body).await?;
+        let BeginOrResume { begin: Begin { name, mut plan }, resume } = read_json(body).await?;
         let access = self.write_access(call, &name).await?;
         let client = &access.session.client;
         name::check(&name)?;
@@ -104,11 +150,15 @@ impl Page {
             return Err(Refusal::new(RefusalKind::Exists, format!("there is a file {name} already")));
         }
         client.check_free(&name).await?;
-        Box::pin(Quotas(client).check_upload(&name, plan.size)).await?;
-        let id = hex(&self.world.random.id());
-        Upload::begin(self, call, client, &name, &id, plan).await?;
+        let resumed = if resume { Box::pin(find_resumable(client, &name, plan)).await? } else { None };
+        let is_resumed = resumed.is_some();
+        let id = resumed.unwrap_or_else(|| hex(&self.world.random.id()));
+        if !is_resumed {
+            Box::pin(Quotas(client).check_upload(&name, plan.size)).await?;
+            Upload::begin(self, call, client, &name, &id, plan).await?;
+        }
         let ticket = self.ticket(&access.session, &name, plan.replace)?;
-        Ok(json(&BeginResponse { upload: &id, part_bytes: plan.part_bytes(), ticket }))
+        Ok(json(&BeginResponse { upload: &id, part_bytes: plan.part_bytes(), ticket, is_resumed }))
     }
 
     /// `/api/uploads/ID`, `/api/uploads/ID/NUMBER` and `/api/uploads/ID/complete`.
@@ -128,15 +178,18 @@ impl Page {
         let found = Upload::find(client.clone(), name, id).await?;
         let method = call.parts.method.as_str();
         if (method, step) == ("POST", "complete") {
-            let Complete { parts } = read_json(body).await?;
-            let Some(upload) = found else { return earlier_completion(&client, name, id, parts).await };
-            return upload.complete(self, call, parts).await;
+            let request: Complete = read_json(body).await?;
+            let Some(upload) = found else { return earlier_completion(&client, name, id, &request).await };
+            return upload.complete(self, call, &request).await;
         }
         let upload = found.ok_or_else(ended)?;
         match (method, step.parse()) {
             ("GET", Err(_)) if step.is_empty() => upload.show().await,
             ("DELETE", Err(_)) if step.is_empty() => upload.abort().await,
-            ("PUT", Ok(number)) => upload.part(self, call, number, body).await,
+            ("PUT", Ok(number)) => {
+                let hash = upload.part(self, call, number, body).await?;
+                Ok(json(&serde_json::json!({ "hash": hash.to_string() })))
+            }
             _ => Err(nothing_here()),
         }
     }
@@ -163,10 +216,7 @@ impl<'a> Upload<'a> {
     /// `None` if it was completed or aborted, or never begun.
     pub(crate) async fn find(client: Client, name: &'a str, id: &'a str) -> Result<Option<Self>, Refusal> {
         let record = client.find_object(&internal::upload(name, id)).await?;
-        let plan = record
-            .as_ref()
-            .and_then(|record| record.given.headers.iter().find(|header| header.name == PLAN_PROPERTY));
-        let plan: Option<Plan> = plan.and_then(|plan| serde_json::from_str(&plan.value).ok());
+        let plan = record.as_ref().and_then(Plan::of_record);
         Ok(plan.map(|plan| Upload { client, name, id, plan }))
     }
 
@@ -188,13 +238,14 @@ impl<'a> Upload<'a> {
         (1..=self.plan.count() as u32).map(|number| self.part_name(number)).collect()
     }
 
+    /// Stores a part, and returns its hash.
     pub(crate) async fn part(
         &self,
         page: &Page,
         call: &Call,
         number: u32,
         body: Sent,
-    ) -> Result<Response<Body>, Refusal> {
+    ) -> Result<Hash, Refusal> {
         if self.plan.length(number) != Some(length(&body)?) {
             return Err(Refusal::invalid(format!("part {number} has the wrong length")));
         }
@@ -202,25 +253,27 @@ impl<'a> Upload<'a> {
         let tree = Tree::of_part(number, self.plan.part_bytes());
         let content = Content::new(body, page.room(call.source()).await?, tree, page.world.blocking)?;
         let name = self.part_name(number);
-        self.client.put_object(&name, content, ObjectOptions::default()).await?;
+        let stored = self.client.put_object(&name, content, ObjectOptions::default()).await?;
         if self.client.find_object(&internal::upload(self.name, self.id)).await?.is_none() {
             // The upload was aborted while the part arrived.
             parts::remove(self.client.clone(), vec![name]).await?;
             return Err(ended());
         }
-        Ok(status(StatusCode::NO_CONTENT))
+        Ok(stored.blake3)
     }
 
-    /// Says which parts are stored.
+    /// Says which parts are stored, and their hashes.
     async fn show(&self) -> Result<Response<Body>, Refusal> {
         let (mut found, mut more) = (Vec::new(), true);
+        let mut hashes = Vec::new();
         while more {
             let after = found.last().copied().unwrap_or_default();
             let listed;
             (listed, more) = parts::list(&self.client, self.name, self.id, after, LIST_PAGE).await?;
+            hashes.extend(listed.iter().map(|(_, part)| hex(&part.blake3)));
             found.extend(listed.into_iter().map(|(number, _)| number));
         }
-        Ok(json(&serde_json::json!({ "parts": found })))
+        Ok(json(&serde_json::json!({ "parts": found, "hashes": hashes })))
     }
 
     pub(crate) async fn abort(&self) -> Result<Response<Body>, Refusal> {
@@ -237,18 +290,25 @@ impl<'a> Upload<'a> {
         }
     }
 
-    async fn complete(&self, page: &Page, call: &Call, part_count: u64) -> Result<Response<Body>, Refusal> {
+    async fn complete(
+        &self,
+        page: &Page,
+        call: &Call,
+        request: &Complete,
+    ) -> Result<Response<Body>, Refusal> {
         let (plan, names) = (self.plan, self.part_names());
-        if part_count != plan.count() {
+        if request.parts != plan.count() {
             return Err(Refusal::invalid(format!("this upload has {} parts", plan.count())));
         }
         let found = self.look_up_parts().await?;
-        let given = v1::Object { etag: etag(self.id, part_count), ..v1::Object::default() };
+        request.check_digest(&found)?;
+        let completion = request.identify(self.id);
+        let given = v1::Object { etag: etag(&completion, request.parts), ..v1::Object::default() };
         let options = ObjectOptions {
             condition: (!plan.replace).then_some(Condition::IfAbsent),
-            attributes: attributes(plan.modified_ms),
-            // The operation has the id of the upload, so that it is carried out once, even if several machines are asked.
-            operation: unhex(self.id).and_then(|id| id.try_into().ok()),
+            attributes: attributes(request.modified_ms.or(plan.modified_ms)),
+            // With this id, the operation is carried out once, even if several machines are asked.
+            operation: unhex(&completion).and_then(|id| id.try_into().ok()),
             lock: None,
         };
         let room = page.room(call.source()).await?;
@@ -259,14 +319,29 @@ impl<'a> Upload<'a> {
     }
 }
 
+/// Returns the id of the upload of this name and size that was last active.
+async fn find_resumable(client: &Client, name: &str, plan: Plan) -> Result<Option<String>, Refusal> {
+    let mut candidates = unfinished::list(client, name, MAX_CANDIDATES).await?;
+    candidates.sort_by_key(|candidate| Reverse(candidate.modified_ms));
+    for candidate in candidates {
+        let begun = Upload::find(client.clone(), name, &candidate.id).await?.map(|upload| upload.plan);
+        // Another file may be there by now, so one that replaces is resumed only if the user has chosen that again.
+        if begun.is_some_and(|begun| begun.size == plan.size && begun.replace == plan.replace) {
+            return Ok(Some(candidate.id));
+        }
+    }
+    Ok(None)
+}
+
 /// Answers a request to complete an upload that is gone: it may have been completed by the same request, whose answer was lost.
 async fn earlier_completion(
     client: &Client,
     name: &str,
     id: &str,
-    parts: u64,
+    request: &Complete,
 ) -> Result<Response<Body>, Refusal> {
-    let found = client.find_object(name).await?.filter(|object| object.given.etag == etag(id, parts));
+    let expected = etag(&request.identify(id), request.parts);
+    let found = client.find_object(name).await?.filter(|object| object.given.etag == expected);
     let object = found.ok_or_else(ended)?;
     Ok(json(&Stored { name: object.info.name, size: object.info.size }))
 }

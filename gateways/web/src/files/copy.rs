@@ -1,9 +1,12 @@
-//! Copies and moves files and whole folders. If that is interrupted, repeating the request with `replace` finishes it.
+//! Copies and moves files and whole folders. If that is interrupted, repeating the request with `replace` finishes it. So does
+//! `merge` for a move, which replaces nothing.
 
 use gossamer_actions::copy::{Existing, Item, Mode, Plan};
 use gossamer_actions::folder::{self, Made};
 use gossamer_actions::other_name::{OtherNames, is_taken};
 use gossamer_actions::rights::{BoundRight, find_left_behind, take_along};
+use gossamer_actions::text::size;
+use gossamer_actions::{Error, Outcome};
 use gossamer_client::folders::is_bucket;
 use gossamer_client::{Client, Silent};
 use gossamer_proto::name::{self, is_folder};
@@ -24,6 +27,9 @@ pub(crate) struct Request {
     /// If `to` is taken, use another name.
     #[serde(default)]
     keep_both: bool,
+    /// If the folder `to` exists, add to it.
+    #[serde(default)]
+    merge: bool,
     /// Only for a move.
     #[serde(default)]
     with_rights: bool,
@@ -71,8 +77,8 @@ pub(crate) async fn run(
     request: Request,
     source: Source,
 ) -> Result<Response<Body>, Refusal> {
-    if request.replace && request.keep_both {
-        return Err(Refusal::invalid("give either `replace` or `keep_both`"));
+    if (request.replace || request.merge) && request.keep_both {
+        return Err(Refusal::invalid("`keep_both` goes with neither `replace` nor `merge`"));
     }
     let transfer = Transfer { client, request, source };
     if transfer.request.keep_both {
@@ -115,7 +121,7 @@ impl Transfer<'_> {
         let plan = Plan::make(client, vec![item], mode, existing).await?;
         let with_rights = request.with_rights && *source == Source::Goes;
         let rights = if with_rights { find_left_behind(client, plan.items()).await? } else { Vec::new() };
-        if is_folder(to) && !request.replace && !self.claim_folder(to).await? {
+        if is_folder(to) && !request.replace && !request.merge && !self.claim_folder(to).await? {
             return Ok(Attempt::Taken(Refusal::new(
                 RefusalKind::Exists,
                 format!("there is a folder {to} already"),
@@ -124,6 +130,8 @@ impl Transfer<'_> {
         let mut outcome = plan.run(&Silent).await;
         if outcome.failures.count() == 0 {
             take_along(client, rights, &mut outcome.failures).await;
+        } else if outcome.done.files > 0 {
+            return self.explain_half_done(outcome, to).map(|()| Attempt::Done);
         }
         match outcome.into_result().map_err(Refusal::from) {
             Ok(_) => Ok(Attempt::Done),
@@ -132,6 +140,21 @@ impl Transfer<'_> {
             }
             Err(refusal) => Err(refusal),
         }
+    }
+
+    /// Adds to the failure of a folder what has become of its files.
+    fn explain_half_done(&self, outcome: Outcome, to: &str) -> Result<(), Refusal> {
+        let done = size::files(outcome.done.files);
+        let Err(error) = outcome.into_result() else { return Ok(()) };
+        let state = match self.source {
+            Source::Goes => format!(
+                "The move is half done: {done} arrived in {to}, and the rest is still in {}. Move it again to continue",
+                self.request.from
+            ),
+            Source::Stays => format!("The copy is half done: {done} arrived in {to}"),
+        };
+        let message = format!("{state}. The cause: {}", error.message);
+        Err(Error { message, ..error }.into())
     }
 
     /// Whether the folder is free. Those who keep both would all find the same other name, so each makes the folder first. A bucket is not

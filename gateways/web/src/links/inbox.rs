@@ -30,6 +30,8 @@ use crate::uploads::{Begin, Upload, etag};
 
 /// Longest name of a file in bytes. Linux and Windows store no longer ones.
 const MAX_NAME_BYTES: usize = 255;
+/// The part of an upload's id that follows the id of its link.
+const NONCE_BYTES: usize = 8;
 
 /// The folder of an upload link, for one request.
 pub(super) struct Inbox<'a> {
@@ -41,6 +43,14 @@ pub(super) struct Inbox<'a> {
     link_id: &'a str,
     limit: Amount,
     used: Amount,
+}
+
+#[derive(Deserialize)]
+struct BeginRequest {
+    #[serde(flatten)]
+    begin: Begin,
+    /// 16 random hexadecimal digits. A repeated request with them begins no second upload, which would count against the limit.
+    nonce: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -77,7 +87,8 @@ impl<'a> Inbox<'a> {
             ("POST", ["uploads"]) => self.begin(call, read_json(body).await?).await,
             ("PUT", ["uploads", id, number]) => {
                 let number = number.parse().map_err(|_| incomplete())?;
-                self.find(id).await?.part(self.page, call, number, body).await.map_err(conceal)
+                self.find(id).await?.part(self.page, call, number, body).await.map_err(conceal)?;
+                Ok(status(StatusCode::NO_CONTENT))
             }
             ("POST", ["uploads", id]) => {
                 let Complete { name } = read_json(body).await?;
@@ -101,8 +112,16 @@ impl<'a> Inbox<'a> {
         html::scripted_page(call, "guest-upload.js", "Send files", markup)
     }
 
-    async fn begin(&self, call: &Call, Begin { name, plan }: Begin) -> Result<Response<Body>, Refusal> {
+    async fn begin(&self, call: &Call, request: BeginRequest) -> Result<Response<Body>, Refusal> {
+        let Begin { name, plan } = request.begin;
         self.complete_name(&name)?;
+        let id = self.make_id(request.nonce.as_deref())?;
+        let answer = json(&BeginResponse { upload: &id, part_bytes: plan.part_bytes() });
+        match Box::pin(Upload::find(self.client.clone(), self.folder, &id)).await.map_err(conceal)? {
+            Some(begun) if begun.plan.size == plan.size => return Ok(answer),
+            Some(_) => return Err(Refusal::invalid("This nonce is that of another file.")),
+            None => {}
+        }
         // Apply decides. This only spares the guest an upload that cannot succeed.
         let free_bytes = self.limit.bytes.saturating_sub(self.used.bytes).min(FILE_BYTES);
         if self.used.files >= self.limit.files || plan.size > free_bytes {
@@ -110,9 +129,17 @@ impl<'a> Inbox<'a> {
         }
         let fits = Box::pin(Quotas(self.page.clients.member()).check_upload(self.folder, plan.size)).await;
         fits.map_err(|error| conceal(error.into()))?;
-        let id = format!("{}{}", self.link_id, hex(&self.page.world.random.id()[..8]));
         Upload::begin(self.page, call, self.client, self.folder, &id, plan).await.map_err(conceal)?;
-        Ok(json(&BeginResponse { upload: &id, part_bytes: plan.part_bytes() }))
+        Ok(answer)
+    }
+
+    fn make_id(&self, nonce: Option<&str>) -> Result<String, Refusal> {
+        let bytes = match nonce {
+            Some(nonce) => unhex(nonce).filter(|bytes| bytes.len() == NONCE_BYTES),
+            None => Some(self.page.world.random.id()[..NONCE_BYTES].to_vec()),
+        };
+        let bytes = bytes.ok_or_else(|| Refusal::invalid("A nonce has 16 hexadecimal digits."))?;
+        Ok(format!("{}{}", self.link_id, hex(&bytes)))
     }
 
     async fn find<'b>(&'b self, id: &'b str) -> Result<Upload<'b>, Refusal> {

@@ -1,7 +1,10 @@
 //! Uploads in parts.
 
+use gossamer_client::quota::Quotas;
 use gossamer_proto::hash::Hash;
-use serde_json::json;
+use gossamer_proto::rights::Rights;
+use gossamer_proto::v1::SetQuota;
+use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
@@ -23,7 +26,7 @@ async fn goes_on_at_another_machine() {
         |step: &str| format!("/api/uploads/{}{step}?name=films/a%20b", begun["upload"].as_str().unwrap());
     let mut parts = (1..).zip(content.chunks(part_bytes));
     let (number, first) = parts.next().unwrap();
-    assert_eq!(owner.send("PUT", &path(&format!("/{number}")), first.to_vec()).await.status, 204);
+    assert_eq!(owner.send("PUT", &path(&format!("/{number}")), first.to_vec()).await.status, 200);
 
     let other = Browser::new(there);
     let origin = format!("http://{here}");
@@ -35,7 +38,7 @@ async fn goes_on_at_another_machine() {
     assert_eq!((early.status, &early.json()["kind"]), (404, &json!("missing")));
     for (number, part) in parts {
         let answer = other.send_with("PUT", &path(&format!("/{number}")), &ticket, part.to_vec()).await;
-        assert_eq!(answer.status, 204, "{answer:?}");
+        assert_eq!(answer.status, 200, "{answer:?}");
     }
     for (method, path) in [("GET", "/files/films/a%20b"), ("PUT", "/files/films/b"), ("GET", "/api/files")] {
         assert!(
@@ -52,6 +55,113 @@ async fn goes_on_at_another_machine() {
     assert_eq!((stored.blake3, stored.modified().seconds), (Hash::of(&content), 1_700_000_000));
     let again = owner.send("POST", "/api/uploads", begin.to_string()).await;
     assert_eq!((again.status, &again.json()["kind"]), (409, &json!("exists")));
+}
+
+/// Begins or resumes an upload of four bytes. Returns the answer.
+async fn begin(browser: &Browser, name: &str) -> Value {
+    let request = json!({ "name": name, "size": 4, "resume": true });
+    let answer = browser.send("POST", "/api/uploads", request.to_string()).await;
+    assert_eq!(answer.status, 200, "{answer:?}");
+    answer.json()
+}
+
+fn make_path(begun: &Value, step: &str, name: &str) -> String {
+    format!("/api/uploads/{}{step}?name={name}", begun["upload"].as_str().unwrap())
+}
+
+async fn set_quota(cluster: &Cluster, bucket: &str, bytes: u64) {
+    let quota = SetQuota { bucket: bucket.to_owned(), bytes: Some(bytes), ..SetQuota::default() };
+    Quotas(&cluster.client).set(quota).await.unwrap();
+}
+
+/// Two tabs have files of the same name and size, and the second replaces the part of the first.
+#[tokio::test(flavor = "multi_thread")]
+async fn completion_refuses_the_parts_of_another_file() {
+    let cluster = Cluster::start().await;
+    let owner = Browser::signed_in(cluster.pages[0], &cluster.token.to_string()).await;
+    let begun = begin(&owner, "films/a").await;
+    let path = |step: &str| make_path(&begun, step, "films/a");
+    let hash = |content: &str| Hash::of(content.as_bytes()).to_string();
+    assert_eq!(owner.send("PUT", &path("/1"), "Rome").await.json()["hash"], hash("Rome"));
+    let resumed = begin(&owner, "films/a").await;
+    assert_eq!((&resumed["upload"], &resumed["is_resumed"]), (&begun["upload"], &json!(true)));
+    assert_eq!(owner.get(&path("")).await.json()["hashes"], json!([hash("Rome")]));
+    assert_eq!(owner.send("PUT", &path("/1"), "Oslo").await.status, 200);
+    // The last two find the upload completed.
+    for (content, status) in [("Rome", 404), ("Oslo", 200), ("Rome", 404), ("Oslo", 200)] {
+        let request = json!({ "parts": 1, "digest": hash(&hash(content)) });
+        assert_eq!(owner.send("POST", &path("/complete"), request.to_string()).await.status, status);
+    }
+    assert_eq!(owner.get("/files/films/a").await.body, "Oslo");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn unfinished_ones_are_listed_and_discarded_within_the_rights() {
+    let cluster = Cluster::start().await;
+    let owner = Browser::signed_in(cluster.pages[0], &cluster.token.to_string()).await;
+    set_quota(&cluster, "films", 12).await;
+    let mut ids = Vec::new();
+    for name in ["films/anna/a", "films/ben/b", "films/secret"] {
+        let begun = begin(&owner, name).await;
+        assert_eq!(owner.send("PUT", &make_path(&begun, "/1", name), "Rome").await.status, 200);
+        ids.push(begun["upload"].clone());
+    }
+    assert_eq!(owner.send("PUT", "/files/films/new", "Oslo").await.status, 507);
+    let grants = [("films/anna/", Rights::READ | Rights::WRITE), ("films/ben/", Rights::READ)];
+    let anna = Browser::signed_in(cluster.pages[0], &cluster.key("anna", &grants).await.to_string()).await;
+    let list = async |browser: &Browser| {
+        let listed = browser.get("/api/unfinished").await.json();
+        let describe =
+            |upload: &Value| json!([upload["name"], upload["stored_bytes"], upload["plan"]["size"]]);
+        listed["uploads"].as_array().unwrap().iter().map(describe).collect::<Value>()
+    };
+    assert_eq!(list(&anna).await, json!([["films/anna/a", 4, 4], ["films/ben/b", 4, 4]]));
+    for (index, confirmed, status) in [(0, false, 400), (1, true, 403), (2, true, 204), (0, true, 204)] {
+        let request = json!({ "prefix": "", "ids": [ids[index]], "confirmed": confirmed });
+        assert_eq!(anna.send("DELETE", "/api/unfinished", request.to_string()).await.status, status);
+    }
+    assert_eq!(list(&owner).await, json!([["films/ben/b", 4, 4], ["films/secret", 4, 4]]));
+    assert_eq!(owner.send("PUT", "/files/films/new", "Oslo").await.status, 200);
+}
+
+/// The answer to the first request may be lost, and the link takes only one file.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_guest_who_begins_again_needs_no_more_room() {
+    let cluster = Cluster::start().await;
+    let owner = Browser::signed_in(cluster.pages[0], &cluster.token.to_string()).await;
+    assert_eq!(owner.send("PUT", "/files/party/night/first", "Rome").await.status, 200);
+    let link = json!({ "name": "party/night/", "upload": { "files": 1 } });
+    let link = owner.send("POST", "/api/links", link.to_string()).await.json();
+    let (guest, url) = (Browser::new(cluster.pages[0]), format!("{}uploads", link["url"].as_str().unwrap()));
+    let begin_as_guest = async |nonce: &str| {
+        guest.send("POST", &url, json!({ "name": "a", "size": 4, "nonce": nonce }).to_string()).await
+    };
+    let begun = begin_as_guest("00112233aabbccdd").await.json();
+    assert_eq!(begin_as_guest("00112233aabbccdd").await.json(), begun);
+    assert_eq!(begin_as_guest("0011").await.status, 400);
+    assert_eq!(begin_as_guest("ffffffffffffffff").await.status, 507);
+    let discard = json!({ "prefix": "party/", "ids": [begun["upload"]], "confirmed": true });
+    assert_eq!(owner.send("DELETE", "/api/unfinished", discard.to_string()).await.status, 204);
+    assert_eq!(begin_as_guest("ffffffffffffffff").await.status, 200);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_move_that_a_quota_stops_says_so_and_continues() {
+    let cluster = Cluster::start().await;
+    let owner = Browser::signed_in(cluster.pages[0], &cluster.token.to_string()).await;
+    set_quota(&cluster, "shelf", 4).await;
+    for name in ["a", "b"] {
+        assert_eq!(owner.send("PUT", &format!("/files/desk/trip/{name}"), "Rome").await.status, 200);
+    }
+    let request =
+        |merge: bool| json!({ "from": "desk/trip/", "to": "shelf/trip/", "merge": merge }).to_string();
+    let stopped = owner.send("POST", "/api/move", request(false)).await;
+    let says_so =
+        stopped.json()["error"].as_str().unwrap().contains("half done: 1 file arrived in shelf/trip/");
+    assert!(stopped.status == 507 && says_so, "{stopped:?}");
+    set_quota(&cluster, "shelf", 8).await;
+    assert_eq!(owner.send("POST", "/api/move", request(true)).await.status, 204);
+    assert_eq!(owner.get("/api/count?name=shelf/trip/").await.json()["files"], 2);
 }
 
 /// An invalid name does not keep the other names in the request from getting tickets.
