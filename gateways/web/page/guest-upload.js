@@ -2,13 +2,14 @@
 
 import { el, say } from './elements.js';
 import { bytes, counted, number } from './format.js';
-import { send } from './guest-send.js';
+import { GuestUpload } from './guest-send.js';
 
 /** A chosen file, and its line in the list. */
 class Entry {
   /** @param {File} file */
   constructor(file) {
     this.file = file;
+    this.upload = new GuestUpload(file);
     /** @type {'waiting' | 'sending' | 'sent' | 'failed'} */
     this.state = 'waiting';
     this.sentBytes = 0;
@@ -61,7 +62,7 @@ async function sendEntry(entry) {
   };
   showProgress(0);
   try {
-    await send(entry.file, showProgress);
+    await entry.upload.send(showProgress);
     entry.sentBytes = entry.file.size;
     entry.show('sent', 'Sent');
   } catch (problem) {
