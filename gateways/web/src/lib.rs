@@ -65,6 +65,7 @@ mod storage;
 mod tickets;
 mod topics;
 mod trust;
+mod unfinished;
 mod uploads;
 mod websocket;
 

@@ -33,7 +33,7 @@ use crate::refusal::{Refusal, RefusalKind};
 use crate::request_log::LoggedRequest;
 use crate::revocable::ForToken;
 use crate::session::Session;
-use crate::{access, alerts, applications, assets, first_steps, groups, names};
+use crate::{access, alerts, applications, assets, first_steps, groups, names, unfinished};
 use crate::{dav, storage, websocket};
 
 /// A request without its body.
@@ -259,6 +259,7 @@ impl Page {
             ("POST", "/api/move") => {
                 Box::pin(copy::run(client, self.read_body(call, body).await?, Source::Goes)).await
             }
+            (_, "/api/unfinished") => Box::pin(unfinished::route(self, call, client, body)).await,
             ("GET", "/api/other-name") => Box::pin(names::find_other(client, call)).await,
             ("GET", "/api/spelling") => names::spell(call),
             ("POST", "/api/delete") => {

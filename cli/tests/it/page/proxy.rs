@@ -14,7 +14,8 @@ const PROXY: Host = Host(5);
 const WEBDAV_SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/lan/webdav/clients");
 const EXAMPLE: &str = include_str!("../../../../docs/operations/nginx.conf");
 
-/// People are invited, sign in, and use files, topics, S3 and WebDAV through nginx. The third of its machines is down.
+/// People are invited, sign in, and use files, topics, S3 and WebDAV through nginx. The third of its machines is down. Then that one
+/// joins, and uploads and links outlive the first.
 #[test]
 fn nginx() {
     if lacks(&[Need::Lab, Need::Program("curl"), Need::Program("openssl"), Need::Program("rclone")]) {
@@ -30,6 +31,7 @@ fn nginx() {
     up(MACHINES[0], "--cluster=lab");
     let token = lab.token(MACHINES[0]).unwrap();
     up(MACHINES[1], &format!("--token={token}"));
+    let join = format!("--token={token}");
     let token = format!("GOSSAMER_TOKEN={token}");
     let gossamer = |words: &[&str]| {
         lab.run(DEVICE, &[&["env", &token, "gossamer"], words].concat()).unwrap().ok().text()
@@ -88,4 +90,12 @@ fn nginx() {
         let words = ["env", &token, WEBDAV_SCRIPT, folder, step, "https://files.lan/store/dav/"];
         lab.run_within(SCRIPT_TIMEOUT, DEVICE, &[&with_hosts[..], &words].concat()).unwrap().ok();
     }
+
+    up(MACHINES[2], &join);
+    gossamer(&["status", "--wait", "3"]);
+    let script = format!("{TEST_DIR}/failover.py");
+    let victim = format!("{}={}", lab.address(MACHINES[0]), lab.process(MACHINES[0], "up").unwrap().pid);
+    let run = ["env", &token, "no_proxy=*", python.to_str().unwrap(), "-B", &script, folder];
+    let words = [&with_hosts[..], &run, &["https://files.lan/store/", "proxy", &victim]].concat();
+    lab.run_within(SCRIPT_TIMEOUT, DEVICE, &words).unwrap().ok();
 }

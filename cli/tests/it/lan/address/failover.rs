@@ -7,7 +7,7 @@ use gossamer_testbed::{Need, lacks, say};
 use super::{LAPTOP, Lab, Laptop, SCRIPT, lab};
 use crate::cluster::wait_lasting;
 
-const MACHINES: [&str; 3] = ["h1", "h2", "h3"];
+pub(super) const MACHINES: [&str; 3] = ["h1", "h2", "h3"];
 const FLOATING: &str = "10.1.0.50";
 const ADDRESS_LIMIT: Duration = Duration::from_secs(8);
 const NAME_LIMIT: Duration = Duration::from_secs(20);
@@ -52,7 +52,7 @@ fn all_but(host: &str) -> Vec<&'static str> {
     MACHINES.into_iter().filter(|other| *other != host).collect()
 }
 
-fn cluster(lab: &Lab) -> Laptop<'_> {
+pub(super) fn cluster(lab: &Lab) -> Laptop<'_> {
     let laptop = Laptop { lab, clients: lab.found("h1", "lab") };
     laptop.clients.up(&MACHINES[1..]);
     laptop.clients.wait_voters(LAPTOP, 3);

@@ -5,6 +5,7 @@ mod failover;
 mod first_steps;
 mod settings;
 mod trust;
+mod web_ui;
 
 use gossamer_testbed::{Need, lacks};
 
