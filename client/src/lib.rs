@@ -35,7 +35,7 @@
 //! - [`source`], [`sink`]: where content comes from and goes to; [`progress`]: how far an operation is
 //! - `ask`, `retry`, `queue_servers`, `operation`: send a task through a queue server, repeat it if necessary, and have it done once;
 //!   `cause`: why it waits; `expected`: the types of its outcomes
-//! - `next_request`: lets concurrent operations share a request
+//! - `next_request`: lets concurrent operations share a request; `node_channel`: calls one node directly
 //! - `object`: files with their S3 metadata; [`parts`]: uploads in parts; [`memory`]: limits the memory of concurrent operations
 //! - `bandwidth`: limits the rate of uploads and downloads
 //! - [`link`]: lets somebody without a key read a file or folder
@@ -89,6 +89,7 @@ pub mod memory;
 pub mod mount;
 mod neighbours;
 mod next_request;
+mod node_channel;
 mod object;
 mod operation;
 pub mod parts;
@@ -156,6 +157,8 @@ pub use kind::Kind;
 pub use list::ListError;
 pub use listing::Listing;
 pub use neighbours::{Neighbour, Neighbours};
+#[doc(hidden)]
+pub use node_channel::NodeChannel;
 pub use object::{Lookup, Object};
 pub use progress::{Progress, Silent};
 #[doc(hidden)]

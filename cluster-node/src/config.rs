@@ -13,6 +13,7 @@ use gossamer_registry::MemberPort;
 use gossamer_world::World;
 use gossamer_world::redundancy::System;
 use tokio::sync::watch;
+use tonic::service::RoutesBuilder;
 
 use crate::identity::Member;
 use crate::raft::{Compaction, Timing};
@@ -87,6 +88,8 @@ pub struct Config {
     pub exposure: Option<exposure::Link>,
     /// The connection to the backup jobs of this machine.
     pub backup: backup::Link,
+    /// The gRPC services of this machine. They are served at the node's port, which admits only members and holders of the token.
+    pub services: RoutesBuilder,
     /// Observer that is told what the node does.
     pub witness: Option<Arc<dyn Witness>>,
 }
@@ -124,6 +127,7 @@ impl Config {
             page: None,
             exposure: None,
             backup: backup::Link::default(),
+            services: RoutesBuilder::default(),
             witness: None,
         }
     }

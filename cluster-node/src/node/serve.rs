@@ -182,6 +182,7 @@ impl Node {
         // The callers themselves send PINGs more often, and a caller that is gone holds up nobody.
         listener::server(limits::STANDING_KEEP_ALIVE)
             .layer(tonic::service::InterceptorLayer::new(expect))
+            .add_routes(node.config.services.clone().routes())
             .add_service(raft)
             .add_service(peer)
             .add_optional_service(node.config.exposure.clone().map(FloatingAddressServer::new))
