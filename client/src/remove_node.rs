@@ -83,6 +83,12 @@ impl Exposure {
 }
 
 impl Client {
+    /// Whether this client has a token or a key. A cluster that admits it without one has no token that a removal would replace.
+    #[doc(hidden)]
+    pub fn has_token(&self) -> bool {
+        !self.0.channels.cluster().is_empty()
+    }
+
     /// Removes a node for ever: it leaves the cluster, and its folder is not admitted again. A replica that holds
     /// everything takes the place of a voter. Without such a replica there will be fewer voters, which needs
     /// `fewer_voters`.

@@ -44,6 +44,8 @@ pub enum Error {
     Disks(#[from] DiskError),
     #[error("{0} {1}")]
     NoDisk(PathBuf, &'static str),
+    #[error("{0}")]
+    DiskRefused(String),
     #[error(
         "this folder was last used by gossamer 0.2.0 or older; start it once with this program and without the new disk, so that its level rises"
     )]
@@ -149,6 +151,7 @@ impl Error {
             | Error::Unmounted { .. }
             | Error::Locked(..)
             | Error::Disks(_)
+            | Error::DiskRefused(_)
             | Error::DisksNeedLevel
             | Error::NotEmpty(_)
             | Error::HalfRestored(_)

@@ -3,9 +3,7 @@
 use std::time::Duration;
 
 use gossamer_client::{Client, DrainProgress};
-use gossamer_proto::health::connected_reports;
-use gossamer_proto::limits::{CLIENT_PATIENCE, RPC};
-use gossamer_proto::v1::Description;
+use gossamer_proto::limits::CLIENT_PATIENCE;
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
@@ -26,33 +24,6 @@ struct Drained {
     drained: bool,
 }
 
-/// Whether some content of large files is only on machines that do not answer.
-pub(super) fn has_unheard_shards(description: &Description) -> bool {
-    connected_reports(description)
-        .filter_map(|report| report.spread.as_ref())
-        .any(|spread| spread.unheard_shards > 0)
-}
-
-/// Asks the user if a node is to be removed with copies that are needed.
-pub(super) async fn confirm_removal(client: &Client, id: u64) -> Result<(), Failure> {
-    // The removal itself says why the cluster cannot be asked, and never takes the last copy of a running node.
-    let Ok(Ok(description)) = tokio::time::timeout(RPC, client.describe()).await else { return Ok(()) };
-    let share = connected_reports(&description)
-        .find(|report| report.id == id)
-        .and_then(|report| report.share.as_ref());
-    if share.is_none() && has_unheard_shards(&description) {
-        return question::confirm(&format!(
-            "remove node {id}, although it may have the last copy of large files"
-        ))
-        .await;
-    }
-    if share.is_none_or(|share| !share.is_spread || share.is_drained) {
-        return Ok(());
-    }
-    question::confirm(&format!(
-        "remove node {id} without `gossamer node drain {id}`, so that files lack a copy until it is rebuilt"
-    ))
-    .await
 }
 
 pub(super) async fn drain(common: &Common, node: &str, cancel: bool) -> Result<(), Failure> {

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use gossamer_actions::machines::{FewerVoters, MachineRemoval, Risk};
 use gossamer_client::{Client, Exposure, Removal};
 use gossamer_proto::identity::token::Token;
-use gossamer_proto::setting::TextSetting;
 use serde::Serialize;
 
 use super::shut_out::Plan;
-use super::{client, copies, nodes, token};
+use super::{client, nodes, token};
 use crate::args::{Common, RemoveNode};
 use crate::failure::{FAILED, Failure};
 use crate::show::{self, tell};
@@ -18,9 +18,6 @@ use crate::{question, this_machine};
 const NEW_TOKEN_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often to check whether this machine has the new token.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-
-/// How long the settings may take. They only decide on a warning, which must not delay the removal.
-const SETTINGS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The result in JSON. Fields are only ever added.
 #[derive(Serialize)]
@@ -73,12 +70,12 @@ async fn stolen(common: &Common, args: &Request) -> Result<bool, Failure> {
 /// Removes a node, and says what its machine still knows. Returns whether it had been removed before.
 async fn ordinary(common: &Common, args: &Request) -> Result<bool, Failure> {
     let (client, former) = (client(common).await?, kept());
-    if !args.yes {
-        copies::confirm_removal(&client, args.id).await?;
-    }
     // Read first, because the removal may end this command's connections.
-    let (has_registry_key, servers) =
-        tokio::join!(has_registry_key(&client), token::standalone_servers(&client));
+    let (removal, servers) =
+        tokio::join!(MachineRemoval::plan(&client, args.id), token::standalone_servers(&client));
+    if !args.yes {
+        confirm_risk(&removal, args.id).await?;
+    }
     let (before, exposure) = remove_confirmed(&client, args).await?;
     match exposure {
         Exposure::Renewed => {
@@ -90,7 +87,7 @@ async fn ordinary(common: &Common, args: &Request) -> Result<bool, Failure> {
         }
         _ => {}
     }
-    if has_registry_key && !before {
+    if removal.knows_registry_key && !before {
         tell!(
             "That machine still knows the registry key, with which it can use this and linked clusters as a guest. To end that, run \
              `gossamer config set registry-key FILE` with a new key in each cluster"
@@ -103,7 +100,7 @@ async fn ordinary(common: &Common, args: &Request) -> Result<bool, Failure> {
 async fn remove_confirmed(client: &Client, args: &Request) -> Result<(bool, Exposure), Failure> {
     let mut removed = remove(client, args, args.yes).await?;
     if let (Removal::FewerVoters { now, then }, _) = removed {
-        confirm(args.id, now, then).await?;
+        confirm_fewer_voters(args.id, FewerVoters { now, then }).await?;
         removed = remove(client, args, true).await?;
     }
     match removed {
@@ -122,13 +119,6 @@ async fn tell_of_new_token(former: Option<Token>) {
         "The cluster has a new token, because that machine knows the former one. Clients need it: `gossamer token` on a \
          machine of the cluster prints it"
     );
-}
-
-async fn has_registry_key(client: &Client) -> bool {
-    let Ok(Ok(settings)) = tokio::time::timeout(SETTINGS_TIMEOUT, client.settings()).await else {
-        return false;
-    };
-    settings.iter().any(|setting| setting.key == TextSetting::RegistryKey.key() && setting.is_set)
 }
 
 /// The token in the folder of this machine's `gossamer up`, if there is one.
@@ -150,20 +140,22 @@ async fn remove(client: &Client, args: &Request, fewer_voters: bool) -> Result<(
     Ok(client.remove_node(args.id, fewer_voters).await?)
 }
 
-/// Asks the user to agree to fewer voters.
-async fn confirm(id: u64, now: u64, then: u64) -> Result<(), Failure> {
-    let meaning = meaning(id, now, then);
-    let unattended = format!("{meaning}. Nothing was done; --yes removes it anyway");
-    question::require_consent(&format!("{meaning}. Remove it"), "nothing was done", &unattended).await
+/// Asks the user if the node has copies that are needed.
+async fn confirm_risk(removal: &MachineRemoval, id: u64) -> Result<(), Failure> {
+    let consequences = removal.consequences(&format!("node {id}"));
+    let (Some(risk), Some(action)) = (removal.risk, consequences.question) else { return Ok(()) };
+    if question::can_be_asked() {
+        consequences.lines.iter().for_each(|line| tell!("{line}"));
+    }
+    match risk {
+        Risk::LastCopy => question::confirm(&action).await,
+        Risk::Undrained => question::confirm(&format!("{action} (see `gossamer node drain {id}`)")).await,
+    }
 }
 
-/// Explains what fewer voters mean.
-fn meaning(id: u64, now: u64, then: u64) -> String {
-    let can_lose = |voters: u64| voters.saturating_sub(1) / 2;
-    format!(
-        "no other node is ready to replace node {id}: {then} instead of {now} nodes would vote, and the cluster could lose {} \
-         instead of {} of them",
-        can_lose(then),
-        can_lose(now)
-    )
+/// Asks the user to agree to fewer voters.
+async fn confirm_fewer_voters(id: u64, fewer_voters: FewerVoters) -> Result<(), Failure> {
+    let meaning = fewer_voters.describe(&format!("node {id}"));
+    let unattended = format!("{meaning}. Nothing was done; --yes removes it anyway");
+    question::require_consent(&format!("{meaning}. Remove it"), "nothing was done", &unattended).await
 }

@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
+use gossamer_actions::machines::has_unheard_shards;
 use gossamer_client::history::{ListedVersion, Unreadable};
 use gossamer_client::{Client, NodeVerify};
 use gossamer_proto::hex;
 use gossamer_proto::name::internal;
 use serde::Serialize;
 
-use super::{client, copies, nodes};
+use super::{client, nodes};
 use crate::args::Common;
 use crate::cause;
 use crate::failure::{FAILED, Failure};
@@ -138,7 +139,7 @@ async fn check_content(client: &Client, nodes: &[NodeVerify]) -> Result<(), Fail
             }
             // The leader tells only the token.
             Err(_) if is_bad_everywhere(nodes) => format!("some chunks are bad on every node. {WAYS_OUT}"),
-            Err(_) if client.describe().await.is_ok_and(|it| copies::has_unheard_shards(&it)) => {
+            Err(_) if client.describe().await.is_ok_and(|it| has_unheard_shards(&it)) => {
                 "large files may be lost with the unreachable nodes; start them, or remove them with `gossamer node remove`, and \
                 verify again"
                     .to_owned()

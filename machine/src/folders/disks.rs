@@ -8,6 +8,7 @@ use std::{fs, io, thread};
 use gossamer_cluster_node::folder::{self, Format};
 use gossamer_cluster_node::storage::disks::{self, Added, DiskError, Editor};
 use gossamer_proto::level;
+use gossamer_proto::v1::{DiskReport, DiskReports};
 use gossamer_world::World;
 use rustix::process::geteuid;
 
@@ -57,6 +58,89 @@ pub fn check(dir: &Path, path: &Path) -> Result<(), Error> {
         _ => return Ok(()),
     };
     Err(Error::NoDisk(path.to_owned(), why))
+}
+
+/// Whether `path` names the data folder `dir` itself.
+pub fn is_data_folder(dir: &Path, path: &Path) -> bool {
+    path == dir || path == resolved(dir)
+}
+
+/// Returns what the node of `dir` reports of the disk at `path`.
+pub fn find_report<'a>(dir: &Path, state: &'a DiskReports, path: &Path) -> Option<&'a DiskReport> {
+    let is_meant = |disk: &&DiskReport| {
+        Path::new(&disk.path) == path || disk.is_data_folder && is_data_folder(dir, path)
+    };
+    state.disks.iter().find(is_meant)
+}
+
+/// Returns the id of the cluster that the disks of `dir` belong to.
+pub fn read_cluster_id(dir: &Path) -> Result<Vec<u8>, Error> {
+    let why = "this machine is in no cluster yet; start it with `gossamer up --disk PATH`";
+    let member = folder::member(&World::real(), dir)?.ok_or_else(|| Error::DiskRefused(why.to_owned()))?;
+    Ok(member.cluster_id.to_vec())
+}
+
+/// Adds a disk that has passed [`check`]. Returns what was found there, and the new revision of the list.
+pub fn add(dir: &Path, path: &Path, cluster_id: &[u8]) -> Result<(Added, u64), Error> {
+    edit(dir, |editor| editor.add(&World::real(), path, cluster_id).map_err(Error::from))
+}
+
+/// Lets the data folder take large chunks. Returns the new revision of the list.
+pub fn use_folder(dir: &Path) -> Result<u64, Error> {
+    let change = |editor: &mut Editor| -> Result<(), Error> {
+        editor.use_folder();
+        Ok(())
+    };
+    Ok(edit(dir, change)?.1)
+}
+
+/// Fails unless the list has `path`, or it is the data folder and another disk stays.
+pub fn check_retirable(dir: &Path, path: &Path) -> Result<(), Error> {
+    if !is_data_folder(dir, path) {
+        return check_listed(dir, path);
+    }
+    if disks::read_list(&World::real(), dir)?.disks.iter().all(|disk| disk.is_leaving) {
+        let why = "no other disk can store the chunks; first run `gossamer disk add PATH`";
+        return Err(Error::DiskRefused(why.to_owned()));
+    }
+    Ok(())
+}
+
+/// Lets the node move the large chunks off a disk that has passed [`check_retirable`]. Returns the new revision of the list.
+pub fn retire(dir: &Path, path: &Path) -> Result<u64, Error> {
+    let change = |editor: &mut Editor| -> Result<(), Error> {
+        if is_data_folder(dir, path) {
+            editor.spare_folder();
+        } else {
+            // The node may just have completed an earlier retirement.
+            let _ = editor.drain(path);
+        }
+        Ok(())
+    };
+    Ok(edit(dir, change)?.1)
+}
+
+/// Fails unless `path` is a chunk disk of `dir`.
+pub fn check_forgettable(dir: &Path, path: &Path) -> Result<(), Error> {
+    if is_data_folder(dir, path) {
+        let why = "a node requires its data folder; see `gossamer node remove --help`";
+        return Err(Error::DiskRefused(why.to_owned()));
+    }
+    check_listed(dir, path)
+}
+
+/// Removes a disk from the list, and leaves it as it is. Returns the new revision of the list.
+pub fn forget(dir: &Path, path: &Path) -> Result<u64, Error> {
+    check_forgettable(dir, path)?;
+    Ok(edit(dir, |editor| editor.forget(path).map_err(Error::from))?.1)
+}
+
+fn check_listed(dir: &Path, path: &Path) -> Result<(), Error> {
+    let list = disks::read_list(&World::real(), dir)?;
+    if list.disks.iter().all(|disk| Path::new(&disk.path) != path) {
+        return Err(DiskError::Unlisted(path.to_owned()).into());
+    }
+    Ok(())
 }
 
 /// Returns those of `paths` that the folder does not have yet, if it may get them all. A disk that it has may be absent.

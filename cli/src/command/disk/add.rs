@@ -2,18 +2,15 @@
 
 use std::path::Path;
 
-use gossamer_cluster_node::folder;
 use gossamer_cluster_node::storage::disks::Added;
-use gossamer_machine::Error;
 use gossamer_machine::folders::disks;
 use gossamer_proto::report::disk::{is_out, use_name};
 use gossamer_proto::v1::{DiskReports, DiskUse};
-use gossamer_world::World;
 
 use super::DataFolder;
 use crate::args::Common;
 use crate::command::rows::Disk;
-use crate::failure::{FAILED, Failure, REFUSED};
+use crate::failure::{FAILED, Failure};
 use crate::show::{self, size, tell};
 use crate::unit;
 
@@ -48,34 +45,18 @@ pub(super) async fn run(common: &Common, folder: &DataFolder, path: &Path) -> Re
 }
 
 async fn use_folder(folder: &DataFolder) -> Result<(Added, u64), Failure> {
-    let change = |dir: &Path| {
-        disks::edit(dir, |editor| {
-            editor.use_folder();
-            Ok(Added::Again)
-        })
-    };
-    folder.work(change).await
+    folder.work(|dir| Ok((Added::Again, disks::use_folder(dir)?))).await
 }
 
 async fn add(folder: &DataFolder, path: &Path) -> Result<(Added, u64), Failure> {
-    let Some(member) = folder::member(&World::real(), &folder.dir).map_err(Error::from)? else {
-        return Err(Failure::new(
-            REFUSED,
-            "this machine is in no cluster yet; start it with `gossamer up --disk PATH`",
-        ));
-    };
+    let cluster_id = disks::read_cluster_id(&folder.dir)?;
     disks::check(&folder.dir, path)?;
     if let Some(unit) = &folder.unit {
         unit::disk::check(unit, path).await?;
     }
     let disk = path.to_owned();
     disks::create_for_owner(&folder.dir, std::slice::from_ref(&disk))?;
-    let change = move |dir: &Path| {
-        disks::edit(dir, |editor| {
-            Ok(editor.add(&World::real(), &disk, &member.cluster_id).map_err(Error::from)?)
-        })
-    };
-    let added = folder.work(change).await?;
+    let added = folder.work(move |dir| Ok(disks::add(dir, &disk, &cluster_id)?)).await?;
     if let Some(unit) = &folder.unit {
         unit::disk::apply(unit, path).await?;
     }

@@ -80,7 +80,7 @@ impl DataFolder {
     }
 
     fn is_at(&self, path: &Path) -> bool {
-        path == self.dir || path == folders::resolved(&self.dir)
+        folders::disks::is_data_folder(&self.dir, path)
     }
 
     /// Runs blocking work on the folder with the rights of its owner.
@@ -98,10 +98,7 @@ impl DataFolder {
     }
 
     fn report<'a>(&self, state: &'a DiskReports, path: &Path) -> Option<&'a DiskReport> {
-        state
-            .disks
-            .iter()
-            .find(|disk| Path::new(&disk.path) == path || disk.is_data_folder && self.is_at(path))
+        folders::disks::find_report(&self.dir, state, path)
     }
 
     /// Waits until the node has followed this revision of the list, and `judge` has a result. `None` if the node does not run.
