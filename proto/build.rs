@@ -4,6 +4,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let files = [
         "types.proto",
         "address.proto",
+        "disk_service.proto",
         "task.proto",
         "past.proto",
         "roads.proto",

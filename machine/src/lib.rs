@@ -9,6 +9,7 @@
 //! - [`join`]: which cluster a machine joins or founds; [`wrong_cluster`]: keeps it out of others
 //! - [`credentials`]: the token and the keys in the data folder
 //! - [`folders`]: detects disks that are not mounted; [`owner_only`]: keeps data folders private
+//! - `disk_service`: lets the web UI of any machine change the disks of this one
 //! - [`place`]: default folders and ports; `lan`: tracks queue servers and this machine's address
 //! - `exposure`: ports, certificates, name and floating address for browsers and clients of S3 and MQTT
 //! - [`application`]: the name and addresses of an exclusive mount
@@ -31,6 +32,7 @@ mod bind;
 pub mod config;
 mod container;
 pub mod credentials;
+mod disk_service;
 pub mod doctor;
 mod error;
 mod event;

@@ -58,7 +58,8 @@ pub fn find_mount<'a>(folder: &Path, mountinfo: &'a [u8]) -> Option<Mount<'a>> {
     above.max_by_key(|mount| mount.at.components().count())
 }
 
-fn mounts(mountinfo: &[u8]) -> impl Iterator<Item = Mount<'_>> {
+/// All current mounts, in the order in which they were made.
+pub fn mounts(mountinfo: &[u8]) -> impl Iterator<Item = Mount<'_>> {
     lines(mountinfo).filter_map(|line| {
         let words: Vec<&[u8]> = words(line).collect();
         // There may be any number of other fields between the options and the type.

@@ -42,8 +42,10 @@ pub use locked::{check_unlocked, find_encryption};
 pub(crate) use locked::{notice_locking, wait_until_unlocked};
 use note::{Note, Role};
 
+/// The file that lists what is mounted.
+pub(crate) const MOUNTINFO: &str = "/proc/self/mountinfo";
 /// The files that list what should be mounted, and what is mounted.
-const MOUNT_TABLES: [&str; 2] = ["/etc/fstab", "/proc/self/mountinfo"];
+const MOUNT_TABLES: [&str; 2] = ["/etc/fstab", MOUNTINFO];
 const ADVICE_IF_GONE: &str = "If it is gone: --new";
 const ADVICE_IF_COVERED: &str = "Another disk is mounted there. To start over on it: --new";
 /// How long the search for unmounted disks may take: a file server that hangs would block it for ever.

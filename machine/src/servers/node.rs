@@ -19,6 +19,7 @@ use tokio_util::sync::CancellationToken;
 use super::broker::{self, BoundBroker};
 use super::registry;
 use crate::config::{MqttAt, Role, Tuning};
+use crate::disk_service::DiskService;
 use crate::exposure::Context;
 use crate::{Addresses, Config, Error, place, provision};
 
@@ -61,6 +62,10 @@ impl Node {
         tune(&mut config, &machine.tuning);
         config.provision =
             provision::remember(world, folder.dir(), &machine.provision).map_err(Error::part)?;
+        // Without a token, anybody could name a path on this machine.
+        if matches!(trust, Trust::Cluster(_)) {
+            config.services.add_service(DiskService::server(folder.dir(), &machine.disks));
+        }
         // A plain node serves only gossamer's own MQTT clients. Others connect to machines that run `up`.
         let at = if machine.role == Role::Node { Some(MqttAt::Off) } else { ports.mqtt };
         let mqtt = broker::bind(world, &machine.dir, at, machine, trust).await?;

@@ -1,0 +1,161 @@
+//! Checks a path that somebody has named from afar. Unlike `gossamer disk add`, they cannot look at the machine, and this process is not
+//! root: a sandbox or container may hide the path, or show a temporary folder in its place.
+
+use std::os::unix::fs::MetadataExt;
+use std::path::{Component, Path};
+use std::{fs, io};
+
+use gossamer_actions::Consequences;
+use gossamer_cluster_node::storage::disks::{own_dir, read_list};
+use gossamer_world::{World, mounts};
+use rustix::fs::{Access, access};
+use rustix::io::Errno;
+
+use crate::folders::{MOUNTINFO, disks, resolved};
+use crate::{Error, container, place};
+
+/// File systems whose content ends with a boot, or with the container.
+const VOLATILE_KINDS: [&[u8]; 4] = [b"tmpfs", b"devtmpfs", b"ramfs", b"overlay"];
+/// Part of the name of the folders that systemd mounts for `PrivateTmp`. It deletes them when the service stops.
+const PRIVATE_TMP: &str = "systemd-private-";
+
+/// Returns what adding `path` to the data folder `dir` does, or why this process cannot do it. Writes nothing.
+pub(super) fn plan(dir: &Path, path: &Path) -> Result<Consequences, Error> {
+    if disks::is_data_folder(dir, path) {
+        return Ok(Consequences::default());
+    }
+    if !path.is_absolute() || path.components().any(|part| part == Component::ParentDir) {
+        return Err(Error::NoDisk(path.to_owned(), "is not a full path, such as /mnt/disk2"));
+    }
+    if read_list(&World::real(), dir)?.disks.iter().any(|disk| Path::new(&disk.path) == path) {
+        return disks::check(dir, path).map(|()| Consequences::default());
+    }
+    check_access(dir, path)?;
+    disks::check(dir, path)?;
+    if is_volatile(&resolved(dir), &resolved(path), &fs::read(MOUNTINFO).unwrap_or_default()) {
+        return Err(unseen(path, "is a temporary folder, whose content would not survive a restart"));
+    }
+    Ok(describe(dir, path))
+}
+
+/// Adds a path that has passed [`plan`].
+pub(super) fn add(dir: &Path, path: &Path) -> Result<(), Error> {
+    if disks::is_data_folder(dir, path) {
+        return disks::use_folder(dir).map(drop);
+    }
+    disks::add(dir, path, &disks::read_cluster_id(dir)?).map(drop)
+}
+
+fn describe(dir: &Path, path: &Path) -> Consequences {
+    let shown = path.display();
+    let mut lines = vec![
+        format!("large files are stored in {}; nothing else there is touched", own_dir(path).display()),
+        "it takes a part of what is written from now on; stored files stay where they are".to_owned(),
+    ];
+    let shared =
+        disks::sharing_space(dir, path).or_else(|| is_same_device(dir, path).then(|| dir.to_owned()));
+    let is_system_disk = is_same_device(Path::new("/"), path);
+    if let Some(other) = &shared {
+        lines.push(format!("{shown} is on the same file system as {}, so it adds no space", other.display()));
+    }
+    let question = if is_system_disk {
+        lines.push(format!("no disk is mounted at {shown}, so the files would fill the system disk"));
+        Some(format!("use the folder {shown} on the system disk"))
+    } else {
+        shared.map(|_| format!("add {shown} anyway"))
+    };
+    Consequences { lines, question }
+}
+
+fn is_same_device(one: &Path, other: &Path) -> bool {
+    let device = |path: &Path| fs::metadata(path).ok().map(|found| found.dev());
+    device(one).is_some_and(|own| device(other) == Some(own))
+}
+
+/// Fails if this process cannot write to the disk. Other faults of the path are left to [`disks::check`].
+fn check_access(dir: &Path, path: &Path) -> Result<(), Error> {
+    match fs::metadata(path) {
+        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => return Err(needs_root(dir, path)),
+        Err(_) if container::is_in_image() => return Err(unseen(path, "does not exist")),
+        Ok(found) if found.is_dir() => {}
+        _ => return Ok(()),
+    }
+    let own = own_dir(path);
+    let written = if own.exists() { own.as_path() } else { path };
+    match access(written, Access::WRITE_OK | Access::EXEC_OK) {
+        Err(Errno::ACCESS | Errno::PERM) => Err(needs_root(dir, path)),
+        Err(Errno::ROFS) => Err(Error::NoDisk(path.to_owned(), "is read-only for Gossamer")),
+        _ => Ok(()),
+    }
+}
+
+/// Whether a restart would empty `path`, but not the data folder `dir`.
+fn is_volatile(dir: &Path, path: &Path, mountinfo: &[u8]) -> bool {
+    let Some(mount) = mounts::find_mount(path, mountinfo) else { return false };
+    if mounts::find_mount(dir, mountinfo).is_some_and(|own| own.at == mount.at) {
+        return false;
+    }
+    VOLATILE_KINDS.contains(&mount.kind) || mount.root.to_string_lossy().contains(PRIVATE_TMP)
+}
+
+/// The error for a path at which this process sees no disk.
+fn unseen(path: &Path, why: &str) -> Error {
+    let advice = if container::is_in_image() {
+        "Gossamer runs in a container there, so give that the disk as a volume first"
+    } else {
+        "name the place where a disk is mounted"
+    };
+    Error::DiskRefused(format!("{} {why}; {advice}", path.display()))
+}
+
+/// The error with the command that gives this process its folder on the disk, and lets the service see it.
+fn needs_root(dir: &Path, path: &Path) -> Error {
+    let mut command = format!("gossamer disk add {}", quote(path));
+    if dir != Path::new(place::ROOT_DATA_DIR) {
+        command += &format!(" --dir {}", quote(dir));
+    }
+    let advice = if container::is_in_image() {
+        format!("as root in its container: `{command}`")
+    } else {
+        format!("on that machine: `sudo {command}`")
+    };
+    Error::DiskRefused(format!(
+        "Gossamer runs without root's rights, and may not write to {}. To add this disk, run once {advice}",
+        path.display()
+    ))
+}
+
+/// Quotes a path for a POSIX shell.
+fn quote(path: &Path) -> String {
+    let text = path.to_string_lossy();
+    if text.chars().all(|letter| letter.is_ascii_alphanumeric() || "/._-".contains(letter)) {
+        return text.into_owned();
+    }
+    format!("'{}'", text.replace('\'', r"'\''"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn folders_that_a_restart_empties_are_volatile() {
+        let service = b"1 0 8:1 / / rw - ext4 /dev/sda1 rw\n\
+            2 1 8:1 /tmp/systemd-private-1f-gossamer.service-a/tmp /tmp rw - ext4 /dev/sda1 rw\n\
+            3 1 0:9 / /run rw - tmpfs tmpfs rw\n\
+            4 1 8:17 / /mnt/b rw - ext4 /dev/sdb1 rw\n";
+        let container =
+            b"1 0 0:40 / / rw - overlay overlay rw\n2 1 8:1 /volumes/a /data rw - ext4 /dev/sda1 rw\n";
+        let check =
+            |dir: &str, path: &str, mountinfo: &[u8]| is_volatile(Path::new(dir), Path::new(path), mountinfo);
+        let paths = ["/tmp/x", "/run/x", "/mnt/b", "/mnt/c"];
+        assert_eq!(paths.map(|path| check("/var/lib/gossamer", path, service)), [true, true, false, false]);
+        assert!(check("/data", "/mnt", container) && !check("/srv", "/mnt", container));
+    }
+
+    #[test]
+    fn the_command_can_be_pasted() {
+        let error = needs_root(Path::new("/srv/data"), Path::new("/mnt/Anna's disk")).to_string();
+        assert!(error.ends_with(r"gossamer disk add '/mnt/Anna'\''s disk' --dir /srv/data`"), "{error}");
+    }
+}
