@@ -11,6 +11,7 @@
 //! - [`health`], [`quota`], [`settings`], [`rights`]: the texts that people read about the cluster, and the input that they type
 //! - [`retention`]: undo periods, purges and the schedules of snapshots
 //! - [`access`]: who can do what in a place, why, and what ends it
+//! - [`machines`]: what draining or removing one means, and retiring a disk
 //! - [`alerts`]: adds, lists and tests their receivers, and mutes concerns
 //! - [`smb_setup`], [`webdav_setup`]: what a person is told with a new password for programs
 //! - [`text`]: names, sizes and durations, as they are typed and shown; [`look_alike`]: names that look like a missing one
@@ -32,6 +33,7 @@ pub mod copy;
 pub mod folder;
 pub mod health;
 pub mod look_alike;
+pub mod machines;
 mod names;
 pub mod other_name;
 mod outcome;

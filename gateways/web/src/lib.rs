@@ -14,6 +14,7 @@
 //! - `names`: proposes names to the page; `opened`: the host that addresses for others get
 //! - `websocket`: hands MQTT clients to the machine's broker; `dav`: hands WebDAV to its gateway
 //! - `access`, `alerts`, `applications`, `topics`, `settings`, `storage`, `keys`, `groups`, `connect`, `join`, `qr`: the rest
+//! - `machines`: lists, drains and removes them, and changes their disks; `member`: calls the services of any machine
 //! - `confirmation`: asks before a harmful change
 //! - `answer`, `html`, `refusal`, `body`: what goes back and comes in; `request_log`: what is logged
 //!
@@ -48,6 +49,8 @@ mod join;
 mod keys;
 mod links;
 mod logins;
+mod machines;
+mod member;
 mod names;
 mod opened;
 mod page;

@@ -33,7 +33,7 @@ use crate::refusal::{Refusal, RefusalKind};
 use crate::request_log::LoggedRequest;
 use crate::revocable::ForToken;
 use crate::session::Session;
-use crate::{access, alerts, applications, assets, first_steps, groups, names, unfinished};
+use crate::{access, alerts, applications, assets, first_steps, groups, machines, names, unfinished};
 use crate::{dav, storage, websocket};
 
 /// A request without its body.
@@ -318,6 +318,9 @@ impl Page {
             }
             ("GET", "/api/first-steps") => Box::pin(first_steps::show(self, session)).await,
             ("GET", "/api/applications") => applications::list(client).await,
+            _ if path.starts_with("/api/machines") => {
+                Box::pin(machines::route(self, call, session, body)).await
+            }
             ("GET", "/api/settings") => self.settings(session).await,
             _ if path.starts_with("/api/storage/") => {
                 Box::pin(storage::route(self, call, session, body)).await
@@ -349,7 +352,7 @@ impl Page {
             }
             ("POST", "/api/join") => {
                 session.check_owner()?;
-                self.show_join(&read_json(body).await?)
+                Box::pin(self.show_join(&read_json(body).await?)).await
             }
             ("POST", "/api/downloads") => self.download_ticket(session, &read_json(body).await?),
             _ => {

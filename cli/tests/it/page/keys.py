@@ -23,7 +23,7 @@ def signs_in(page):
     page.get_by_role("link", name="Add a machine").click()
     page.get_by_label("The token").fill(token)
     page.keyboard.press("Enter")
-    assert page.get_by_label("Command for the new machine").input_value() == f"GOSSAMER_TOKEN={token} gossamer up"
+    assert page.get_by_label("Command for the new machine").input_value() == f"GOSSAMER_TOKEN={token} gossamer up --service"
     assert page.get_by_role("img", name="The command as a QR code").locator("path").count() == 1
     page.keyboard.press("Escape")
 

@@ -14,6 +14,7 @@ mod first_steps;
 mod guests;
 mod links;
 mod logins;
+mod machines;
 mod parsing;
 mod provider;
 mod revoked;
