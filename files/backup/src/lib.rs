@@ -6,6 +6,7 @@
 //! - [`Policy`]: when a job runs, and which backups its [`Retention`] keeps
 //! - [`save`]: makes a backup from the stores of a node, and removes old ones
 //! - [`Reader`]: finds rows and chunks again; [`check()`]: reads everything, and names what is damaged
+//! - [`Contents`]: lists the folders of one backup
 //! - [`Meter`]: progress, the limit of the rate, and cancellation; `wanted`: the chunks of a backup; `parallel`: threads
 //!
 //! # Invariants
@@ -19,6 +20,7 @@
 //! - Whoever controls the target sees the sizes and times of backups, and can delete them.
 
 mod check;
+mod contents;
 mod error;
 pub mod format;
 mod key;
@@ -35,6 +37,7 @@ mod tests;
 mod wanted;
 
 pub use check::{Checked, check};
+pub use contents::{Contents, Entry, Listing};
 pub use error::{Damage, Error};
 pub use gossamer_proto::schedule::{Retention, RetentionChange, TimeOfDay};
 pub use key::Key;

@@ -19,7 +19,7 @@ use crate::{Damage, Error, Repository};
 /// Chunks that are at most this far apart in a pack are fetched with one request.
 const MAX_GAP_BYTES: u64 = 512 << 10;
 /// Number of pages that are fetched together.
-const BATCH_PAGES: usize = 512;
+pub(crate) const BATCH_PAGES: usize = 512;
 
 /// A record whose content a backup lacks.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

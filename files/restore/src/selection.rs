@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use gossamer_backup::format::Manifest;
-use gossamer_backup::{Error, Reader};
+use gossamer_backup::{Contents, Error, Reader};
 use gossamer_client::Kind;
 use gossamer_proto::name::internal;
 use gossamer_proto::v1::FileRecord;
-use gossamer_storage::catalogue::backup::SavedRecord;
+use gossamer_storage::catalogue::backup::{Row, SavedRecord};
 
 use super::journal;
 
@@ -52,9 +52,26 @@ impl Selection {
 
     /// Reads the records of a file or folder from the backup with this manifest. Blocks.
     pub fn select(reader: Reader, manifest: Manifest, name: String) -> Result<Selection, Error> {
+        let reader = Arc::new(reader);
+        Selection::select_rows(&reader, &manifest, name, reader.rows(&manifest))
+    }
+
+    /// The same for a backup that is open. It reads only the pages that have the name. Blocks.
+    pub fn select_in(contents: &Contents, name: String) -> Result<Selection, Error> {
+        let gap = contents.is_incomplete.then_some(Err(Error::RowsLost));
+        let rows = gap.into_iter().chain(contents.read_rows(&name));
+        Selection::select_rows(&contents.reader, &contents.manifest, name, rows)
+    }
+
+    fn select_rows(
+        reader: &Arc<Reader>,
+        manifest: &Manifest,
+        name: String,
+        rows: impl Iterator<Item = Result<Row, Error>>,
+    ) -> Result<Selection, Error> {
         let folder = if name.is_empty() || name.ends_with('/') { name.clone() } else { format!("{name}/") };
         let (mut records, mut is_incomplete) = (BTreeMap::new(), false);
-        for row in reader.rows(&manifest) {
+        for row in rows {
             if let Err(Error::RowsLost) = row {
                 is_incomplete = true;
             } else if let Some(saved) =
@@ -70,8 +87,8 @@ impl Selection {
         let is_file = name != folder && records.contains_key(&name);
         records.retain(|saved, _| saved.starts_with(&folder) != is_file);
         Ok(Selection {
-            reader: Arc::new(reader),
-            manifest,
+            reader: reader.clone(),
+            manifest: manifest.clone(),
             scope: if is_file { Scope::File(name) } else { Scope::Folder(folder) },
             records,
             is_incomplete: is_incomplete && !is_file,

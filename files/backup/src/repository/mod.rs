@@ -40,6 +40,21 @@ impl Repository {
         Ok(self.history()?.ids())
     }
 
+    /// Returns all backups by their dates, the oldest first. It reads no manifest. Fails if this is no target.
+    pub fn list_by_date(&self) -> Result<Vec<BackupId>, Error> {
+        let mut all = self.list_backups()?;
+        if all.is_empty() && or_damage(self.owner())?.is_err() {
+            return Err(self.target.absent());
+        }
+        all.sort_by_key(BackupId::unix_ms);
+        Ok(all)
+    }
+
+    /// Whether the target has no file at all, of a backup or of anything else.
+    pub fn is_empty(&self) -> Result<bool, Error> {
+        self.target.is_empty()
+    }
+
     /// Reads all manifests. Fails if this is no target, or the key is wrong.
     pub fn history(&self) -> Result<History, Error> {
         let (owner, all) = (or_damage(self.owner())?, self.list_backups()?);

@@ -39,17 +39,27 @@ impl Credentials {
                 return Err("it has several keys or regions, and no section [default] with one of each");
             }
         }
-        // These become parts of HTTP headers.
-        if ![&id, &session_token, &region]
-            .into_iter()
-            .flatten()
-            .all(|text| text.bytes().all(|byte| byte.is_ascii_graphic()))
-        {
-            return Err("the key's id, session token or region contains a space or a non-ASCII character");
-        }
         let (id, secret) =
             id.zip(secret).ok_or("it needs the lines AWS_ACCESS_KEY_ID=… and AWS_SECRET_ACCESS_KEY=…")?;
-        Ok(Credentials { id, secret, session_token, region })
+        Credentials { id, secret, session_token, region }.check()
+    }
+
+    /// Takes the parts of a key. An empty region is derived from the address.
+    pub fn new(id: String, secret: String, region: String) -> Result<Self, &'static str> {
+        if id.is_empty() || secret.is_empty() {
+            return Err("an S3 target needs an access key and its secret");
+        }
+        let region = Some(region).filter(|region| !region.is_empty());
+        Credentials { id, secret, session_token: None, region }.check()
+    }
+
+    fn check(self) -> Result<Self, &'static str> {
+        // These become parts of HTTP headers.
+        let texts = self.session_token.iter().chain(&self.region).chain([&self.id]);
+        if texts.flat_map(|text| text.bytes()).any(|byte| !byte.is_ascii_graphic()) {
+            return Err("the key's id, session token or region contains a space or a non-ASCII character");
+        }
+        Ok(self)
     }
 }
 

@@ -31,6 +31,16 @@ impl Store for Folder {
         self.list_below(&self.root.join(folder), if folder == PACKS { PACK_DEPTH } else { 0 })
     }
 
+    fn is_empty(&self) -> Result<bool, Error> {
+        for entry in unless_missing(fs::read_dir(&self.root))?.into_iter().flatten() {
+            // A new file system has this folder.
+            if entry.map_err(cause)?.file_name() != "lost+found" {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
     fn get(&self, file: &str, range: Option<Range<u64>>) -> Result<Bytes, Error> {
         let Range { start, end } = range.unwrap_or(0..MAX_FILE_BYTES);
         let read = || -> io::Result<Bytes> {

@@ -82,6 +82,12 @@ impl S3Address {
         format!("{}/{}", self.bucket, self.prefix)
     }
 
+    /// Returns `HOST:PORT`.
+    pub fn host_and_port(&self) -> Option<String> {
+        let url = Url::parse(&self.endpoint).ok()?;
+        Some(format!("{}:{}", url.host_str()?, url.port_or_known_default()?))
+    }
+
     /// The region in a host such as `s3.eu-west-1.amazonaws.com`.
     pub(super) fn region(&self) -> Option<&str> {
         let (region, provider) = self.endpoint.strip_prefix("https://s3.")?.split_once('.')?;

@@ -26,6 +26,8 @@ trait Store: Send + Sync {
     fn create(&self) -> Result<(), Error>;
     /// Returns paths within the folder, and lengths. Subfolders that no format has may be left out.
     fn list(&self, folder: &str) -> Result<Vec<(String, u64)>, Error>;
+    /// Whether nobody has stored anything there.
+    fn is_empty(&self) -> Result<bool, Error>;
     fn get(&self, file: &str, range: Option<Range<u64>>) -> Result<Bytes, Error>;
     fn put(&self, file: &str, content: Bytes) -> Result<(), Error>;
     fn remove(&self, file: &str) -> Result<(), Error>;
@@ -62,6 +64,10 @@ impl Target {
 
     pub(crate) fn list(&self, folder: &str) -> Result<Vec<(String, u64)>, Error> {
         self.meter.call(|| self.store.list(folder))
+    }
+
+    pub(crate) fn is_empty(&self) -> Result<bool, Error> {
+        self.meter.call(|| self.store.is_empty())
     }
 
     pub(crate) fn get(&self, file: &str, range: Option<Range<u64>>) -> Result<Bytes, Error> {

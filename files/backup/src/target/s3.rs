@@ -110,6 +110,22 @@ impl Store for Bucket {
         files?.map_err(|error| explain_failure(folder, error))
     }
 
+    fn is_empty(&self) -> Result<bool, Error> {
+        let bucket = self.address.bucket.clone();
+        let prefix = self.address.prefix.clone();
+        let answer = self.ask(|store| async move {
+            let mut entries = store.list(&bucket, &prefix, Listing::Objects);
+            while let Some(entry) = entries.try_next().await? {
+                // The consoles of providers store an empty folder as an object.
+                if entry.key != prefix {
+                    return Ok(false);
+                }
+            }
+            Ok::<_, s3::Error>(true)
+        });
+        answer?.map_err(|error| explain_failure("", error))
+    }
+
     fn get(&self, file: &str, range: Option<Range<u64>>) -> Result<Bytes, Error> {
         let bucket = self.address.bucket.clone();
         let key = self.key_of(file);

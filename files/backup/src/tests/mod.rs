@@ -1,5 +1,6 @@
 //! Backups of real stores to a folder, without a cluster.
 
+mod contents;
 mod damage;
 mod generations;
 mod providers;

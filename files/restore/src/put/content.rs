@@ -22,7 +22,7 @@ use super::saved::object_of;
 const BATCH_CHUNKS: u64 = 8;
 
 /// Gives the chunks of one record, with its patches laid over them.
-pub(super) struct Content<'a> {
+pub struct Content<'a> {
     reader: &'a Arc<Reader>,
     record: &'a FileRecord,
     /// Read with the first chunk.
@@ -34,7 +34,7 @@ pub(super) struct Content<'a> {
 
 impl<'a> Content<'a> {
     /// `whole` is all content of a small file, if that was read together with others.
-    pub(super) fn new(reader: &'a Arc<Reader>, record: &'a FileRecord, whole: Option<Bytes>) -> Self {
+    pub fn new(reader: &'a Arc<Reader>, record: &'a FileRecord, whole: Option<Bytes>) -> Self {
         let ahead = VecDeque::from_iter(whole);
         Content { reader, record, layout: None, unread: ahead.len() as u64, ahead }
     }

@@ -15,6 +15,7 @@ mod plan;
 mod saved;
 mod transfer;
 
+pub use self::content::Content;
 pub use self::destination::Destination;
 pub use self::in_use::await_unused;
 pub use self::plan::{Plan, Present, Reach};
