@@ -13,6 +13,7 @@
 
 mod addition;
 mod advice;
+mod damage;
 mod disks;
 mod error;
 mod fill;
@@ -24,6 +25,7 @@ mod schedule;
 mod site;
 
 pub use addition::{Addition, Prepared};
+pub use damage::{explain_damage, report_damage};
 pub use disks::Disks;
 pub use error::JobError;
 pub use job::Job;

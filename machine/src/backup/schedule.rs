@@ -8,18 +8,28 @@ use gossamer_proto::v1::BackupJob;
 const RETRY_MS: u64 = 10 * MINUTE_MS;
 
 pub(super) fn is_due(job: &BackupJob, time: Option<&TimeOfDay>, now_ms: u64) -> bool {
+    find_next_ms(job, time, now_ms).is_some_and(|next_ms| next_ms <= now_ms)
+}
+
+/// Returns when the next run is due, which may be in the past. `None`: only on request.
+pub(super) fn find_next_ms(job: &BackupJob, time: Option<&TimeOfDay>, now_ms: u64) -> Option<u64> {
+    if job.is_requested() {
+        return Some(now_ms);
+    }
+    let every_ms = job.every_ms()?;
     // A time far ahead comes from a clock that was wrong, and must not stop the backups.
-    let has_passed = |then_ms: u64, pause_ms| now_ms.abs_diff(then_ms) >= pause_ms;
-    let tried_ms = job.failed.as_ref().map_or(job.added_ms, |run| run.unix_ms);
-    job.is_requested()
-        || job.every_ms().is_some_and(|every_ms| match job.succeeded_ms() {
-            Some(then_ms) if job.failed.is_none() => {
-                let next_ms = time.and_then(|time| time.find_next(then_ms, every_ms));
-                job.is_postdated(now_ms)
-                    || next_ms.map_or_else(|| has_passed(then_ms, every_ms), |next| now_ms >= next)
-            }
-            _ => has_passed(tried_ms, every_ms.min(RETRY_MS)),
-        })
+    let add_pause = |then_ms: u64, pause_ms: u64| {
+        if then_ms.saturating_sub(now_ms) >= pause_ms { now_ms } else { then_ms.saturating_add(pause_ms) }
+    };
+    let Some(then_ms) = job.succeeded_ms().filter(|_| job.failed.is_none()) else {
+        let tried_ms = job.failed.as_ref().map_or(job.added_ms, |run| run.unix_ms);
+        return Some(add_pause(tried_ms, every_ms.min(RETRY_MS)));
+    };
+    if job.is_postdated(now_ms) {
+        return Some(now_ms);
+    }
+    let at_time = time.and_then(|time| time.find_next(then_ms, every_ms));
+    Some(at_time.unwrap_or_else(|| add_pause(then_ms, every_ms)))
 }
 
 #[cfg(test)]

@@ -87,6 +87,14 @@ impl<'a> JobStatus<'a> {
         backups.jobs.iter().map(status).collect()
     }
 
+    /// Returns the status of a job that was just read from the log. `reported` may be a heartbeat behind, and not know the job yet.
+    pub fn find(job: &'a BackupJob, reported: &[JobStatus<'a>], now_ms: u64) -> Self {
+        match reported.iter().find(|status| status.job.id == job.id) {
+            Some(status) => JobStatus { job, ..*status },
+            None => JobStatus { job, attendance: Attendance::Silent, now_ms },
+        }
+    }
+
     /// Whether two intervals have passed without a complete backup.
     pub fn is_overdue(&self) -> bool {
         self.job.is_overdue(self.now_ms)

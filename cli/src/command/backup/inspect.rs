@@ -1,10 +1,9 @@
 //! `gossamer backup ls TARGET` and `check`: which backups a target has, and whether they are whole.
 
-use gossamer_backup::format::{BackupId, Owner};
+use gossamer_backup::format::BackupId;
 use gossamer_backup::{Checked, Damage, Error, LostRecord};
+use gossamer_machine::backup::{explain_damage, report_damage};
 use gossamer_proto::name::internal;
-use gossamer_proto::v1::{BackupRun, backup_change};
-use gossamer_world::World;
 use serde::Serialize;
 
 use super::opened::{Opened, own_job};
@@ -157,7 +156,7 @@ pub(super) async fn check(common: &Common, target: &str, access: &BackupAccess) 
         if let Err(failure) = warn_cluster(common, target, access).await {
             tell!("gossamer: `gossamer status` will not show this: {}", failure.message);
         }
-        return Err(Failure::new(FAILED, format!("{}: {}", opened.location, verdict(&checked))));
+        return Err(Failure::new(FAILED, format!("{}: {}", opened.location, explain_damage(&checked))));
     }
     match backups {
         _ if common.quiet || common.json => {}
@@ -168,36 +167,10 @@ pub(super) async fn check(common: &Common, target: &str, access: &BackupAccess) 
     Ok(())
 }
 
-/// Marks a job of this machine as failed. So `status` warns, and a job with a schedule soon runs again.
+/// Does nothing unless the name is that of a job of this machine.
 async fn warn_cluster(common: &Common, name: &str, access: &BackupAccess) -> Result<(), Failure> {
     let Some(own) = own_job(common, name, access)? else { return Ok(()) };
     let cluster = whereabouts::cluster_of_folder(common, access.dir.as_deref()).await?;
     let client = client_of(common, cluster.queues, cluster.trust)?;
-    let backups = client.backups().await?;
-    let Some(job) = backups.job(name).filter(|job| own.id[..] == job.id && job.failed.is_none()) else {
-        return Ok(());
-    };
-    let problem = format!(
-        "a check has found damage in the target; `gossamer backup run {name}` stores again what the cluster still has"
-    );
-    let run = BackupRun { unix_ms: World::real().clock.unix_ms(), problem, ..BackupRun::default() };
-    client.change_backup(job, backup_change::Kind::Failed(run)).await?;
-    Ok(())
-}
-
-fn verdict(checked: &Checked) -> String {
-    let loss = match checked.lost.len() {
-        _ if !checked.unusable.is_empty() => "not every backup can be restored".to_owned(),
-        0 => "there is damage, but everything can still be restored".to_owned(),
-        lost => format!("files and old versions that cannot be restored: {lost}"),
-    };
-    match &checked.unmarked {
-        _ if checked.damage.iter().any(|damage| damage.file == Owner::FILE) => {
-            format!(
-                "{loss}; no run succeeds until the job is added again, with its name, target and --key-file"
-            )
-        }
-        Some(error) => format!("{loss}; the next run will not know of this, because {error}"),
-        None => format!("{loss}; the next run stores again what the cluster still has"),
-    }
+    Ok(report_damage(&client, name, &own).await?)
 }

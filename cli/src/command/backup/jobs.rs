@@ -48,12 +48,7 @@ pub(super) async fn list(common: &Common, access: &BackupAccess) -> Result<(), F
     let mut lines =
         vec![["NAME", "MACHINE", "TARGET", "EVERY", "KEEPS", "LAST BACKUP"].map(str::to_owned).to_vec()];
     for job in &backups.jobs {
-        let unreported =
-            JobStatus { job, attendance: Attendance::Silent, now_ms: World::real().clock.unix_ms() };
-        let status = JobStatus {
-            job,
-            ..*reported.iter().find(|status| status.job.id == job.id).unwrap_or(&unreported)
-        };
+        let status = JobStatus::find(job, &reported, World::real().clock.unix_ms());
         let own = own_job(common, &job.name, access).ok().flatten().filter(|own| own.id[..] == job.id);
         let policy = own.as_ref().map(|own| own.policy(job));
         let row = JobRow {
