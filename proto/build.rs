@@ -12,6 +12,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         "mounts.proto",
         "shares.proto",
         "alerting.proto",
+        "backup_jobs.proto",
         "queue.proto",
         "node.proto",
         "neighbours.proto",

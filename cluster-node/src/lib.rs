@@ -65,3 +65,4 @@ pub mod write;
 
 pub use gossamer_storage as storage;
 pub use gossamer_storage::folder::{self, barred, identity};
+pub use outbound::reach::check_operator_address;

@@ -9,6 +9,7 @@ use gossamer_proto::health::{Safety, connected_reports};
 use gossamer_proto::identity::trust::Trust;
 use gossamer_proto::limits::BEAT;
 use gossamer_proto::report::standing::Standing;
+use gossamer_proto::v1::backup_jobs_server::BackupJobsServer;
 use gossamer_world::workers::Workers;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -16,6 +17,7 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use crate::backup::runner::Runner;
+use crate::backup::service::Service as BackupService;
 use crate::config::{Role, Surroundings};
 use crate::credentials::members;
 use crate::exposure::Context;
@@ -139,6 +141,14 @@ impl Machine {
             }
             if let Some(node) = nodes.first() {
                 queue.expect_node(&node.config);
+            }
+            if let (Some(node), Trust::Cluster(credentials), Role::Up) =
+                (nodes.first_mut(), &trust, &config.role)
+            {
+                let client = client_config(&queue.config.world, vec![queue.local_address()], &trust);
+                let client = Client::new(client).map_err(Error::part)?;
+                let service = BackupService::new(config.dir.clone(), client, credentials.clone(), shutdown);
+                node.config.services.add_service(BackupJobsServer::new(service));
             }
             // Of the nodes of `dev`, none is nearer than the others.
             let own_node = nodes.first().filter(|_| config.role == Role::Up);

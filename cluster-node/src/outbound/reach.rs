@@ -106,18 +106,32 @@ pub(crate) async fn allowed(
     reach: &Reach,
     addr: &str,
 ) -> Result<Vec<SocketAddr>, String> {
-    let network = &node.world.network;
-    let found = timeout(RESOLVE_TIMEOUT, network.resolve(addr)).await;
-    let found = found.map_err(|_| format!("{addr}: the name server does not answer"))?;
-    let found = found.map_err(|error| format!("{addr}: {error}"))?;
-    if found.is_empty() {
-        return Err(format!("{addr} has no address"));
-    }
+    let found = resolve(&node.world, addr).await?;
     match reach {
         Reach::Hooks(members) => keep_for_hooks(node, members, found).await,
         Reach::Alerts => keep_for_operator("alerts", found),
         Reach::Provider => keep_for_operator("the cluster", found),
     }
+}
+
+/// Fails if `host:port` has an address that receivers of alerts may not have. It is for a sender, named by `who`, that looks the name up
+/// again when it connects, and so cannot be kept to some of the addresses.
+pub async fn check_operator_address(world: &World, who: &str, addr: &str) -> Result<(), String> {
+    for found in resolve(world, addr).await? {
+        keep_for_operator(who, vec![found])?;
+    }
+    Ok(())
+}
+
+/// Returns at least one address.
+async fn resolve(world: &World, addr: &str) -> Result<Vec<SocketAddr>, String> {
+    let found = timeout(RESOLVE_TIMEOUT, world.network.resolve(addr)).await;
+    let found = found.map_err(|_| format!("{addr}: the name server does not answer"))?;
+    let found = found.map_err(|error| format!("{addr}: {error}"))?;
+    if found.is_empty() {
+        return Err(format!("{addr} has no address"));
+    }
+    Ok(found)
 }
 
 /// `who` names the sender in the error.

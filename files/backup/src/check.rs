@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gossamer_proto::hash::Hash;
+use gossamer_proto::size;
 
 use crate::error::or_damage;
 use crate::format::pack::{PackId, PackKind};
@@ -32,6 +33,16 @@ impl Checked {
     /// Whether nothing is wrong.
     pub fn is_sound(&self) -> bool {
         self.damage.is_empty() && self.lost.is_empty() && self.unusable.is_empty()
+    }
+
+    /// Returns the result in words, given that nothing is wrong.
+    pub fn describe_sound(&self) -> String {
+        let read = size::bytes(self.bytes);
+        match self.backups {
+            0 => format!("nothing is damaged, but {}", Error::NoBackup),
+            1 => format!("1 backup is intact; read {read}"),
+            backups => format!("all {backups} backups are intact; read {read}"),
+        }
     }
 }
 

@@ -60,6 +60,8 @@ pub struct Prepared {
     job: Job,
     /// Whether the cluster has had no backups so far.
     is_first: bool,
+    /// Whether this is a new job, and its target has had no backups.
+    expects_no_backups: bool,
     owner: Owner,
     repository: Arc<Repository>,
 }
@@ -127,6 +129,7 @@ impl Addition {
             name,
             job,
             is_first,
+            expects_no_backups: !is_adoption && history.ids().is_empty(),
             owner,
             repository,
         })
@@ -179,8 +182,13 @@ impl Prepared {
     async fn claim(&self, client: &Client) -> Result<(), JobError> {
         let (blocking, repository) = (World::real().blocking, self.repository.clone());
         let (job, owner, dir) = (self.job.clone(), self.owner.clone(), self.dir.clone());
+        let expects_no_backups = self.expects_no_backups;
         let claim = move || -> Result<_, Error> {
             repository.claim(&owner)?;
+            // A disk was mounted since the check. This job would prune the backups on it.
+            if expects_no_backups && !repository.list_by_date()?.is_empty() {
+                return Err(Error::Swapped);
+            }
             job.hand_over_target(&dir);
             Ok(site::find_name_in_cluster(&job.location))
         };
@@ -207,7 +215,7 @@ impl Prepared {
     }
 }
 
-fn check_folder(root: &Path, dir: &Path) -> Result<(), JobError> {
+pub(super) fn check_folder(root: &Path, dir: &Path) -> Result<(), JobError> {
     if resolved(root).starts_with(resolved(dir)) {
         return Err(JobError::InDataFolder(root.to_owned()));
     }

@@ -55,6 +55,17 @@ impl Job {
         if is_name(name) { read_file(dir.join(FOLDER).join(name)) } else { Ok(None) }
     }
 
+    /// Reads all jobs in a data folder, with their names. It leaves out those whose file is damaged, as they do not run.
+    pub(super) fn read_all(dir: &Path) -> Result<Vec<(String, Job)>, Error> {
+        let folder = dir.join(FOLDER);
+        let entries = match fs::read_dir(&folder) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+            listed => listed.map_err(|error| Error::File(folder, error))?,
+        };
+        let names = entries.flatten().filter_map(|entry| entry.file_name().into_string().ok());
+        Ok(names.filter_map(|name| Job::read(dir, &name).ok().flatten().map(|job| (name, job))).collect())
+    }
+
     /// Returns the policy. Its interval is in the log, so that every machine knows when a backup is overdue.
     pub fn policy(&self, listed: &BackupJob) -> Policy {
         Policy {

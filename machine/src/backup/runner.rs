@@ -35,7 +35,7 @@ const SCHEDULE_INTERVAL: Duration = Duration::from_secs(1);
 /// How often the progress of a run is reported.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 /// A run fails if its target gives no sign of life for this long. A slow USB stick may need a minute to sync some packs.
-const SILENCE_TIMEOUT: Duration = Duration::from_secs(120);
+pub(super) const SILENCE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A network folder that hangs does not keep a job from starting for longer than this.
 const REVIEW_TIMEOUT: Duration = Duration::from_secs(3);

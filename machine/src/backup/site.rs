@@ -16,7 +16,7 @@ use gossamer_world::{World, mounts};
 
 use crate::folders::{check_fstab, resolved};
 
-const MOUNT_TABLE: &str = "/proc/self/mountinfo";
+pub(super) const MOUNT_TABLE: &str = "/proc/self/mountinfo";
 
 /// Why a target would be lost together with what it saves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

@@ -158,11 +158,8 @@ pub(super) async fn check(common: &Common, target: &str, access: &BackupAccess) 
         }
         return Err(Failure::new(FAILED, format!("{}: {}", opened.location, explain_damage(&checked))));
     }
-    match backups {
-        _ if common.quiet || common.json => {}
-        0 => tell!("gossamer: nothing is damaged, but {}", Error::NoBackup),
-        1 => tell!("gossamer: 1 backup is intact; read {}", size::bytes(bytes)),
-        _ => tell!("gossamer: all {backups} backups are intact; read {}", size::bytes(bytes)),
+    if !common.quiet && !common.json {
+        tell!("gossamer: {}", checked.describe_sound());
     }
     Ok(())
 }

@@ -97,7 +97,7 @@ pub(super) async fn run(common: &Common, put: BackupPut) -> Result<(), Failure> 
         if reach > Reach::Missing && plan.overwrites() {
             snapshot = keep_present(common, &client, &destination, reach, put.yes).await?;
         }
-        let bytes = plan.store.iter().map(|(name, _)| destination.saved[name].size).sum();
+        let bytes = destination.count_bytes(&plan);
         let bar = CopyBar { bar: Bar::of_many(plan.store.len() as u64, bytes, common.quiet), verbose: false };
         let transfer = Transfer {
             client: &client,

@@ -41,7 +41,7 @@ fn a_folder_is_listed_in_parts() {
     assert!(list("try/n/", 10).is_empty());
     assert_eq!(contents.find_record("try/m/deep/39").unwrap().unwrap().size, 1);
     assert!(contents.find_record("try/m/deep").unwrap().is_none());
-    assert!((400..954).contains(&contents.estimate_names("try/m/")));
+    assert!((400..800).contains(&contents.estimate_names("try/m/")));
 }
 
 #[test]

@@ -12,7 +12,7 @@ use gossamer_sync::Error;
 
 use super::Event;
 use super::hard_links::Pairing;
-use super::plan::{Likeness, Present};
+use super::plan::{Likeness, Plan, Present};
 use super::saved::is_same;
 use crate::journal;
 use crate::selection::Scope;
@@ -59,6 +59,11 @@ impl<'a> Destination<'a> {
     pub fn folder(&self) -> &str {
         let prefix = self.scope.prefix();
         &prefix[..prefix.rfind('/').map_or(0, |slash| slash + 1)]
+    }
+
+    /// Returns the size of all that a plan stores.
+    pub fn count_bytes(&self, plan: &Plan) -> u64 {
+        plan.store.iter().map(|(name, _)| self.saved[name].size).sum()
     }
 
     /// Lists what is there, and compares it with the backup.
