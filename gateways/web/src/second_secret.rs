@@ -11,6 +11,7 @@ use hyper::Response;
 use serde::{Deserialize, Serialize};
 
 use crate::answer::json;
+use crate::backups;
 use crate::guard::text;
 use crate::page::Page;
 use crate::refusal::{Refusal, RefusalKind};
@@ -55,6 +56,7 @@ impl Page {
         let name = match call.parts.uri.path() {
             _ if !call.is_read() => None,
             "/api/archive" => Some(call.query("prefix").into()),
+            backups::FILE_PATH => Some(backups::name_download(call).into()),
             path => path.strip_prefix("/files/").map(decoded).transpose()?,
         };
         let ticket =
