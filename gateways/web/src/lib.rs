@@ -15,6 +15,7 @@
 //! - `websocket`: hands MQTT clients to the machine's broker; `dav`: hands WebDAV to its gateway
 //! - `access`, `alerts`, `applications`, `topics`, `settings`, `storage`, `keys`, `groups`, `connect`, `join`, `qr`: the rest
 //! - `machines`: lists, drains and removes them, and changes their disks; `member`: calls the services of any machine
+//! - `backups`: the backup jobs of all machines
 //! - `confirmation`: asks before a harmful change
 //! - `answer`, `html`, `refusal`, `body`: what goes back and comes in; `request_log`: what is logged
 //!
@@ -32,6 +33,7 @@ mod alerts;
 mod answer;
 mod applications;
 mod assets;
+mod backups;
 mod body;
 mod clients;
 mod cluster;

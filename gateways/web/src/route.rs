@@ -33,7 +33,7 @@ use crate::refusal::{Refusal, RefusalKind};
 use crate::request_log::LoggedRequest;
 use crate::revocable::ForToken;
 use crate::session::Session;
-use crate::{access, alerts, applications, assets, first_steps, groups, machines, names, unfinished};
+use crate::{access, alerts, applications, assets, backups, first_steps, groups, machines, names, unfinished};
 use crate::{dav, storage, websocket};
 
 /// A request without its body.
@@ -317,6 +317,7 @@ impl Page {
                 Box::pin(alerts::act(client, self.read_body(call, body).await?)).await
             }
             ("GET", "/api/first-steps") => Box::pin(first_steps::show(self, session)).await,
+            _ if path.starts_with(backups::PATH) => Box::pin(backups::route(self, call, session, body)).await,
             ("GET", "/api/applications") => applications::list(client).await,
             _ if path.starts_with("/api/machines") => {
                 Box::pin(machines::route(self, call, session, body)).await

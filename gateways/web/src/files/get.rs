@@ -25,9 +25,9 @@ use crate::route::Call;
 /// page's origin, and style their own player.
 const INLINE_POLICY: &str = "sandbox allow-same-origin; default-src 'none'; img-src 'self'; media-src 'self'; style-src 'unsafe-inline'";
 /// The content security policy of a file that is downloaded: it may do nothing.
-const ATTACHMENT_POLICY: &str = "sandbox; default-src 'none'";
+pub(crate) const ATTACHMENT_POLICY: &str = "sandbox; default-src 'none'";
 /// The content type of a file whose type is unknown.
-const OCTET_STREAM: &str = "application/octet-stream";
+pub(crate) const OCTET_STREAM: &str = "application/octet-stream";
 
 /// The type that a name suggests.
 pub(crate) fn guess_type(name: &str) -> &'static str {
