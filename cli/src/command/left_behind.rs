@@ -1,5 +1,6 @@
 //! Lists what stays in effect when a key or the token is revoked, so that a person can decide about it.
 
+use gossamer_actions::audit::Row;
 use gossamer_actions::rights::Remains;
 use gossamer_client::provider::Provider;
 use gossamer_client::users::Users;
@@ -9,8 +10,7 @@ use gossamer_proto::rights::EVERYTHING;
 use gossamer_proto::setting::TextSetting;
 use gossamer_proto::v1::{NotedChange, command};
 
-use super::audit::{self, Row};
-use super::session;
+use super::{audit, session};
 use crate::failure::Failure;
 
 /// Number of public objects and buckets that are named.

@@ -1,12 +1,10 @@
 //! Commands about deleted files and old versions.
 //!
 //! - [`undo`], [`rollback`], [`snapshot`], [`schedule`], [`purge`], [`bucket`]: one command each; [`ls`]: `ls --deleted` and `ls --versions`
-//! - [`view`]: `--at` and `--version` of the commands that read; [`lock`]: how object locks are shown; [`audit`]: rows of `audit`
+//! - [`view`]: `--at` and `--version` of the commands that read
 //! - [`stranded`]: rights that do not come back with their files
 
-pub(super) mod audit;
 mod bucket;
-pub(super) mod lock;
 pub(super) mod ls;
 mod purge;
 mod rollback;
@@ -18,6 +16,7 @@ pub(super) mod view;
 
 use futures_util::{StreamExt, TryStreamExt};
 use gossamer_actions::purge::describe as versions;
+pub(super) use gossamer_actions::text::lock;
 use gossamer_client::folders::as_folder;
 use gossamer_client::history::{self, HistorySelection, ListHistory, ListedVersion};
 use gossamer_client::{Client, Info, Kind};

@@ -1,5 +1,7 @@
 //! Names, sizes, durations and messages, as people type and read them.
 
+pub mod history;
+pub mod lock;
 pub mod name;
 pub mod number;
 pub mod size;

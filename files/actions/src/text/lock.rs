@@ -3,11 +3,11 @@
 use gossamer_proto::v1::{DefaultRetention, LockMode, ObjectLock};
 use serde::Serialize;
 
-use crate::show::size;
+use super::size;
 
 /// The lock of one version. Fields are only ever added.
 #[derive(Serialize)]
-pub(crate) struct ShownLock {
+pub struct ShownLock {
     mode: Option<&'static str>,
     until: Option<String>,
     legal_hold: bool,
@@ -15,7 +15,7 @@ pub(crate) struct ShownLock {
 
 impl ShownLock {
     /// None if there is neither a retention nor a legal hold.
-    pub(crate) fn of(lock: ObjectLock) -> Option<Self> {
+    pub fn of(lock: ObjectLock) -> Option<Self> {
         let retention = lock.retention.unwrap_or_default();
         let (mode, legal_hold) = (mode(retention.mode()), lock.legal_hold());
         (mode.is_some() || legal_hold).then(|| ShownLock {
@@ -25,7 +25,8 @@ impl ShownLock {
         })
     }
 
-    pub(crate) fn text(&self) -> String {
+    /// Such as `governance until 2027-03-31T00:00:00Z, legal hold`.
+    pub fn text(&self) -> String {
         let retention =
             self.mode.zip(self.until.as_ref()).map(|(mode, until)| format!("{mode} until {until}"));
         retention
@@ -37,12 +38,13 @@ impl ShownLock {
 }
 
 /// The locking of a bucket, as `--lock` takes it.
-pub(super) fn of_bucket(locking: Option<DefaultRetention>) -> String {
+pub fn of_bucket(locking: Option<DefaultRetention>) -> String {
     let Some(default) = locking else { return "off".to_owned() };
     mode(default.mode()).map_or_else(|| "on".to_owned(), |mode| format!("{mode}:{}", duration(default)))
 }
 
-pub(super) fn duration(default: DefaultRetention) -> String {
+/// Such as `30d`.
+pub fn duration(default: DefaultRetention) -> String {
     if default.years > 0 { format!("{}y", default.years) } else { format!("{}d", default.days) }
 }
 

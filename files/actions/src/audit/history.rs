@@ -1,15 +1,16 @@
-//! How `gossamer audit` shows changes of buckets, snapshots, old versions and locks.
+//! The words for changes of buckets, snapshots, old versions and locks.
 
-use gossamer_actions::text::name::shown;
 use gossamer_proto::schedule::SnapshotSchedule;
 use gossamer_proto::v1::{self, HistoryChange, ObjectLock, SetBucket, SetQuota, amend, history_change::Kind};
 
-use super::bucket::versioning;
-use super::lock::{self, ShownLock};
-use crate::show::size;
+use super::Words;
+use crate::text::history::{describe_schedule, versioning};
+use crate::text::lock::{self, ShownLock};
+use crate::text::name::shown;
+use crate::text::size;
 
-/// What has happened, to what, and the details. None for a change that only a later version audits.
-pub(crate) fn row(change: HistoryChange) -> Option<(&'static str, String, String)> {
+/// `None` for a change that only a later version audits.
+pub(super) fn describe(change: HistoryChange) -> Option<Words> {
     Some(match change.kind? {
         Kind::SetBucket(set) => ("bucket changed", format!("{}/", set.bucket), settings(&set)),
         Kind::SetQuota(set) => ("quota changed", format!("{}/", set.bucket), limits(&set)),
@@ -26,7 +27,7 @@ pub(crate) fn row(change: HistoryChange) -> Option<(&'static str, String, String
             let what = if set.if_revision == 0 { "schedule added" } else { "schedule changed" };
             let schedule =
                 SnapshotSchedule::from(v1::SnapshotSchedule { plan: set.plan, ..Default::default() });
-            (what, schedule.name.clone(), super::schedule::describe(&schedule))
+            (what, schedule.name.clone(), describe_schedule(&schedule))
         }
         Kind::RemoveSchedule(remove) => {
             ("schedule removed", remove.name, format!("of {}", shown(&remove.folder)))
