@@ -37,7 +37,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     config.boxed(".gossamer.v1.AddKey.link").boxed(".gossamer.v1.AddKey.user");
     config.boxed(".gossamer.v1.AddKey.memberships").boxed(".gossamer.v1.AddKey.binding");
     config.boxed(".gossamer.v1.Command.kind.users");
-    config.boxed(".gossamer.v1.AlertChange.kind.add");
+    config.boxed(".gossamer.v1.AlertChange.kind.add").boxed(".gossamer.v1.AlertChange.kind.replace");
     // Every bytes field becomes `Bytes`, so that decoding shares the receive buffer and copies nothing.
     config.bytes(["."]).compile_fds(descriptors)?;
     Ok(())

@@ -48,11 +48,39 @@ impl AlertReceiver {
         }
     }
 
+    /// Fills the empty fields of an edit from the `stored` receiver. An edit that names another server gets none of its secrets, because
+    /// that server would learn them.
+    pub fn fill_from(&mut self, stored: &AlertReceiver) {
+        self.number = stored.number;
+        if !self.url.is_empty() && !split_origin(&self.url).eq(split_origin(&stored.url)) {
+            return;
+        }
+        let texts = [
+            (&mut self.url, &stored.url),
+            (&mut self.user, &stored.user),
+            (&mut self.password, &stored.password),
+            (&mut self.from, &stored.from),
+        ];
+        for (edited, kept) in texts {
+            if edited.is_empty() {
+                edited.clone_from(kept);
+            }
+        }
+        if self.to.is_empty() {
+            self.to.clone_from(&stored.to);
+        }
+    }
+
     /// Returns what may be shown of it.
     pub fn without_secrets(&self) -> AlertReceiver {
         let (name, host) = (self.name.clone(), self.host.clone());
         AlertReceiver { name, host, kind: self.kind, number: self.number, ..AlertReceiver::default() }
     }
+}
+
+/// The parts of a URL before its path: the scheme, the host and the port.
+fn split_origin(url: &str) -> impl Iterator<Item = &str> {
+    url.split('/').take(3)
 }
 
 impl AlertSettings {
@@ -71,6 +99,28 @@ impl ReceiverKind {
             ReceiverKind::Json => "json",
             ReceiverKind::Mail => "mail",
             ReceiverKind::Heartbeat => "heartbeat",
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_edit_keeps_the_secrets_only_for_the_same_server() {
+        let (url, password) = ("https://ntfy.test/old".to_owned(), "sesame".to_owned());
+        let stored = AlertReceiver { url, password, ..AlertReceiver::default() };
+        for (typed, url, password) in [
+            ("", "https://ntfy.test/old", "sesame"),
+            ("https://ntfy.test/new", "https://ntfy.test/new", "sesame"),
+            ("http://ntfy.test/old", "http://ntfy.test/old", ""),
+            ("https://ntfy.test:8/old", "https://ntfy.test:8/old", ""),
+            ("https://other.test/old", "https://other.test/old", ""),
+        ] {
+            let mut edit = AlertReceiver { url: typed.to_owned(), ..AlertReceiver::default() };
+            edit.fill_from(&stored);
+            assert_eq!((edit.url.as_str(), edit.password.as_str()), (url, password));
         }
     }
 }

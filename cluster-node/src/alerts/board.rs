@@ -12,6 +12,7 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
 use super::ledger::Ledger;
+use super::sent::SentMessages;
 use super::time::Clock;
 
 /// How often a watching node looks at the cluster.
@@ -27,6 +28,7 @@ pub(crate) struct AlertState {
     pub(super) lease: Duration,
     turn: Mutex<Turn>,
     ledger: Mutex<Ledger>,
+    sent: Mutex<SentMessages>,
 }
 
 struct Turn {
@@ -41,19 +43,21 @@ impl AlertState {
         let clock = Clock::start(minute);
         let lease = clock.real(ROUND_INTERVAL) * 2 + RPC * 2;
         let turn = Mutex::new(Turn { holder: None, until: Instant::now() + lease });
-        AlertState { clock, lease, turn, ledger: Mutex::default() }
+        AlertState { clock, lease, turn, ledger: Mutex::default(), sent: Mutex::default() }
     }
 
     /// Answers the claim of another node.
     pub(crate) fn hear_claim(&self, claim: v1::AlertTurn) -> v1::AlertTurn {
-        let (now, mut ledger) = (self.clock.now(), self.ledger());
-        ledger.merge(claim.receivers, now);
+        let claimant = claim.sender;
+        self.merge(claim);
         let mut turn = self.turn.lock();
-        let wins = Instant::now() >= turn.until || turn.holder.is_none_or(|holder| claim.sender <= holder);
-        if wins && claim.sender != NO_SENDER {
-            *turn = Turn { holder: Some(claim.sender), until: Instant::now() + self.lease };
+        let wins = Instant::now() >= turn.until || turn.holder.is_none_or(|holder| claimant <= holder);
+        if wins && claimant != NO_SENDER {
+            *turn = Turn { holder: Some(claimant), until: Instant::now() + self.lease };
         }
-        v1::AlertTurn { sender: turn.holder.unwrap_or(claim.sender), receivers: ledger.export(now) }
+        let sender = turn.holder.unwrap_or(claimant);
+        drop(turn);
+        self.export(sender)
     }
 
     /// Takes the turn for this node, unless another has it. Returns the claim for the others.
@@ -64,27 +68,25 @@ impl AlertState {
         }
         *turn = Turn { holder: Some(own_id), until: Instant::now() + self.lease };
         drop(turn);
-        Some(v1::AlertTurn { sender: own_id, receivers: self.ledger().export(self.clock.now()) })
+        Some(self.export(own_id))
     }
 
     /// Takes in the answers to this node's claim. Returns whether it has the turn.
     pub(super) fn hear_answers(&self, own_id: u64, answers: Vec<v1::AlertTurn>) -> bool {
         let is_granted = answers.iter().all(|answer| answer.sender == own_id);
-        let now = self.clock.now();
-        answers.into_iter().for_each(|answer| self.ledger().merge(answer.receivers, now));
+        answers.into_iter().for_each(|answer| self.merge(answer));
         is_granted && self.turn.lock().holder == Some(own_id)
     }
 
     /// Returns what a far replica sends to the watching nodes in each round.
     pub(super) fn make_far_question(&self) -> v1::AlertTurn {
-        v1::AlertTurn { sender: NO_SENDER, receivers: self.ledger().export(self.clock.now()) }
+        self.export(NO_SENDER)
     }
 
     /// Takes in the answers to that. Returns whether this far replica has the turn.
     pub(super) fn hear_far_answers(&self, answers: Vec<v1::AlertTurn>) -> bool {
         let is_alone = answers.is_empty();
-        let now = self.clock.now();
-        answers.into_iter().for_each(|answer| self.ledger().merge(answer.receivers, now));
+        answers.into_iter().for_each(|answer| self.merge(answer));
         is_alone
     }
 
@@ -93,7 +95,28 @@ impl AlertState {
         self.ledger().told(receiver).attempt.problem.clone()
     }
 
+    /// The last messages that receivers have accepted, the newest first.
+    pub(crate) fn list_sent(&self) -> Vec<v1::SentAlert> {
+        self.sent.lock().export()
+    }
+
+    pub(super) fn note_sent(&self, message: v1::SentAlert) {
+        self.sent.lock().merge([message]);
+    }
+
     pub(super) fn ledger(&self) -> MutexGuard<'_, Ledger> {
         self.ledger.lock()
+    }
+
+    /// Takes in what another node knows.
+    fn merge(&self, other: v1::AlertTurn) {
+        self.ledger().merge(other.receivers, self.clock.now());
+        self.sent.lock().merge(other.sent);
+    }
+
+    /// All that this node knows.
+    fn export(&self, sender: u64) -> v1::AlertTurn {
+        let receivers = self.ledger().export(self.clock.now());
+        v1::AlertTurn { sender, receivers, sent: self.list_sent() }
     }
 }

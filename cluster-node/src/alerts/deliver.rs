@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use data_encoding::BASE64;
-use gossamer_proto::v1::{AlertReceiver, ReceiverKind};
+use gossamer_proto::v1::{AlertReceiver, ReceiverKind, SentAlert};
 use http_body_util::Full;
 use hyper::{Method, header};
 use tokio::time::timeout;
@@ -86,7 +86,20 @@ pub(crate) async fn test_receiver(
     let result = deliver_within(limit, &poster, receiver, &message).await;
     let result = result.and_then(|delivery| delivery.check_complete());
     node.alerts.ledger().told(receiver.number).note_attempt(&result, &BTreeSet::new());
+    if result.is_ok() && receiver.kind() != ReceiverKind::Heartbeat {
+        note_sent(node, receiver, &message);
+    }
     result
+}
+
+/// Adds a message that was accepted to those that people can read.
+pub(super) fn note_sent(node: &NodeContext, receiver: &AlertReceiver, message: &Message) {
+    let unix_ms = node.world.clock.unix_ms();
+    node.alerts.note_sent(SentAlert {
+        unix_ms,
+        receiver: receiver.name.clone(),
+        title: message.title.clone(),
+    });
 }
 
 /// Checks that the receiver accepts connections.

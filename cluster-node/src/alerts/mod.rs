@@ -5,6 +5,7 @@
 //! # Layout
 //! - `sender`: the rounds of a watching node; `board`: who has the turn, and what the nodes tell each other
 //! - `watch`: decides when a message is due; `ledger`: what each receiver was told; `time`: the clock of both
+//! - `sent`: the last messages, for people to read
 //! - `message`: the words; `deliver`: checks a receiver, and sends to it; `mail`: by SMTP
 //!
 //! # Invariants
@@ -14,7 +15,8 @@
 //!
 //! # What it does not guarantee
 //! - A message may come twice if its sender stops at that moment.
-//! - If all watching nodes stop at once, what lasts is told again, and what has ended meanwhile is not.
+//! - If all watching nodes stop at once, what lasts is told again, and what has ended meanwhile is not. The last messages are
+//!   forgotten then.
 
 mod board;
 mod deliver;
@@ -22,6 +24,7 @@ mod ledger;
 mod mail;
 mod message;
 mod sender;
+mod sent;
 #[cfg(test)]
 mod tests;
 mod time;

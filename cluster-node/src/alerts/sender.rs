@@ -17,7 +17,7 @@ use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::board::ROUND_INTERVAL;
-use super::deliver::{Delivery, deliver, knock};
+use super::deliver::{Delivery, deliver, knock, note_sent};
 use super::ledger::Notice;
 use super::mail::Route;
 use super::message::Message;
@@ -274,6 +274,7 @@ impl Attempt {
         let Some(notice) = notice else { return };
         tracing::info!(receiver = receiver.name, "alert sent: {}", message.title);
         node.alerts.ledger().told(receiver.number).note_message(&notice, &unheard, node.alerts.clock.now());
+        note_sent(node, &receiver, &message);
         // The others learn of it at once, in case this node is the next to fail.
         claim_turn(node).await;
         is_accepted.store(true, Ordering::Release);

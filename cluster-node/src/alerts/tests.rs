@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use gossamer_proto::health::{About, Concern, Finding, Findings, Identity, Severity};
-use gossamer_proto::v1::AlertSettings;
+use gossamer_proto::v1::{AlertSettings, SentAlert};
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 
@@ -255,4 +255,20 @@ async fn turns() {
     // The first and the third do not reach each other, but the second tells of the sender.
     tokio::time::advance(boards[0].lease).await;
     assert_eq!([claim(1, &[2]), claim(3, &[2])], [true, false]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_starts_learns_the_newest_messages() {
+    let [sender, restarted] = [1, 2].map(|_| AlertState::new(MINUTE));
+    for unix_ms in 1..=60 {
+        sender.note_sent(SentAlert { unix_ms, receiver: "phone".to_owned(), title: "a disk".to_owned() });
+    }
+    tokio::time::advance(sender.lease).await;
+    for _ in 0..2 {
+        let answer = restarted.hear_claim(sender.make_claim(1).unwrap());
+        sender.hear_answers(1, vec![answer]);
+    }
+    for board in [sender, restarted] {
+        assert!(board.list_sent().iter().map(|sent| sent.unix_ms).eq((11..=60).rev()));
+    }
 }

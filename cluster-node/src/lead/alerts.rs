@@ -32,7 +32,12 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeAlerts, term: u64) -> An
     {
         return answer;
     }
-    if let Kind::Add(receiver) = &mut kind
+    if let Kind::Replace(receiver) = &mut kind
+        && let Err(answer) = Box::pin(fill_edit(lead, receiver)).await
+    {
+        return *answer;
+    }
+    if let Kind::Add(receiver) | Kind::Replace(receiver) = &mut kind
         && let Err(why) = complete_receiver(&lead.node, receiver).await
     {
         return definite(Code::Invalid, why);
@@ -43,6 +48,9 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeAlerts, term: u64) -> An
         (Ok(Applied::Configured), _) => list(lead).await,
         (Ok(Applied::Condition { .. }), Kind::Add(receiver)) => {
             definite(Code::Condition, format!("there is a receiver {} already", receiver.name))
+        }
+        (Ok(Applied::Condition { .. } | Applied::NotFound), Kind::Replace(receiver)) => {
+            definite(Code::Condition, format!("the receiver {} was just changed or removed", receiver.name))
         }
         (Ok(Applied::Invalid), Kind::Add(_)) => {
             definite(Code::Invalid, format!("a cluster has at most {MAX_RECEIVERS} receivers"))
@@ -55,6 +63,17 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeAlerts, term: u64) -> An
         (Ok(Applied::Denied), _) => definite(Code::Refused, "the right to do this was just revoked"),
         (other, _) => failed_change(other, "the alerts were changed"),
     }
+}
+
+/// Adds what an edit keeps of the stored receiver.
+async fn fill_edit(lead: &Lead, edit: &mut v1::AlertReceiver) -> Result<(), Box<Answer>> {
+    if let Some(answer) = lacks(lead, level::RECEIVER_EDITS, "editing a receiver").await {
+        return Err(Box::new(answer));
+    }
+    let access = read_access(lead).await?;
+    let stored = access.alerts.receiver(&edit.name).ok_or_else(|| refuse_unknown(&edit.name))?;
+    edit.fill_from(stored);
+    Ok(())
 }
 
 /// Answers with all that may be shown.
@@ -71,6 +90,7 @@ pub(super) async fn list(lead: &Lead) -> Answer {
         receivers: access.alerts.receivers.iter().map(describe).collect(),
         muted: access.alerts.muted.clone(),
         is_paused: access.backups.is_expiry_paused(),
+        sent: lead.node.alerts.list_sent(),
     }))
 }
 

@@ -1,11 +1,11 @@
-//! Receivers of alerts and muted concerns, as people type and read them.
+//! Receivers of alerts, warnings and past messages, as people type and read them.
 
 use gossamer_client::alerts::Alerts;
 use gossamer_client::{Client, Kind};
 use gossamer_proto::health::Findings;
 use gossamer_proto::input::typed;
 use gossamer_proto::v1::alert_change::Kind as Change;
-use gossamer_proto::v1::{AlertList, AlertReceiver, ReceiverKind};
+use gossamer_proto::v1::{AlertList, AlertReceiver, Description, ReceiverKind, SentAlert};
 use serde::{Deserialize, Serialize};
 
 use crate::{Error, usage};
@@ -37,6 +37,18 @@ pub struct NewReceiver {
 impl NewReceiver {
     /// Adds it to the cluster.
     pub async fn add(self, client: &Client) -> Result<Overview, Error> {
+        Ok(Overview::of(Alerts(client).change(Change::Add(Box::new(self.parse()?))).await?))
+    }
+
+    /// Changes the receiver of this name. What is empty here stays as it is, unless the URL names another server.
+    pub async fn edit(self, client: &Client) -> Result<Overview, Error> {
+        if self.kind.is_none() {
+            return Err(usage("say of which kind the receiver is"));
+        }
+        Ok(Overview::of(Alerts(client).edit_receiver(self.parse()?).await?))
+    }
+
+    fn parse(self) -> Result<AlertReceiver, Error> {
         let NewReceiver { name, kind, url, user, password, from, to } = self;
         let bare = |text: &String| typed::bare(text).to_owned();
         let url = bare(&url);
@@ -53,7 +65,7 @@ impl NewReceiver {
         let receiver =
             AlertReceiver { name, kind, url, user, password, from, to, ..AlertReceiver::default() };
         receiver.check().map_err(usage)?;
-        Ok(Overview::of(Alerts(client).change(Change::Add(Box::new(receiver))).await?))
+        Ok(receiver)
     }
 }
 
@@ -66,6 +78,30 @@ pub struct Overview {
     pub muted: Vec<String>,
     /// Whether nothing is sent, because the cluster was restored.
     pub paused: bool,
+    /// The last messages that receivers have accepted, the newest first.
+    pub sent: Vec<SentMessage>,
+}
+
+/// A message that a receiver has accepted. Fields are only ever added.
+#[derive(Serialize)]
+pub struct SentMessage {
+    /// When, by the clock of the machine that has sent it.
+    pub unix_ms: u64,
+    /// The name of the receiver.
+    pub receiver: String,
+    /// Its first line.
+    pub title: String,
+}
+
+/// A present concern that alerts tell of.
+#[derive(Serialize)]
+pub struct Warning {
+    /// Its few words, by which it is muted.
+    pub what: String,
+    /// The details, and what to do.
+    pub next: String,
+    /// Whether it makes the cluster unhealthy.
+    pub is_problem: bool,
 }
 
 /// A receiver without its secrets. Fields are only ever added.
@@ -87,14 +123,19 @@ impl Overview {
         Ok(Overview::of(Alerts(client).list().await?))
     }
 
-    fn of(AlertList { receivers, muted, is_paused }: AlertList) -> Overview {
+    fn of(AlertList { receivers, muted, is_paused, sent }: AlertList) -> Overview {
         let receivers = receivers.into_iter().map(|listed| Receiver {
             kind: listed.kind().name(),
             name: listed.name,
             host: listed.host,
             problem: Some(listed.problem).filter(|problem| !problem.is_empty()),
         });
-        Overview { receivers: receivers.collect(), muted, paused: is_paused }
+        let sent = sent.into_iter().map(|SentAlert { unix_ms, receiver, title }| SentMessage {
+            unix_ms,
+            receiver,
+            title,
+        });
+        Overview { receivers: receivers.collect(), muted, paused: is_paused, sent: sent.collect() }
     }
 }
 
@@ -109,17 +150,26 @@ pub async fn test_receiver(client: &Client, name: &str) -> Result<Option<String>
     Ok(Some(Alerts(client).test_receiver(name).await?.problem).filter(|problem| !problem.is_empty()))
 }
 
-/// Returns the few words of each present concern that alerts tell of.
-pub async fn list_concerns(client: &Client) -> Result<Vec<String>, Error> {
-    let mut description = client.describe().await.map_err(|error| Error::new(error.kind(), &error))?;
-    client.survey(&mut description).await;
+/// Returns the warnings of a cluster, the most pressing first. They name buckets and people only if `client` has the token.
+pub async fn list_warnings(client: &Client, mut description: Description) -> Vec<Warning> {
     Box::pin(client.add_names(&mut description)).await;
-    Ok(Findings::of(&description).all.into_iter().map(|finding| finding.concern.what).collect())
+    let concerns = Findings::of(&description).all.into_iter().map(|finding| finding.concern);
+    concerns
+        .map(|concern| Warning { is_problem: concern.is_problem(), what: concern.what, next: concern.next })
+        .collect()
 }
 
 /// Mutes the one present concern that has these words, and returns all of its words.
 pub async fn mute(client: &Client, words: &str) -> Result<String, Error> {
-    let what = choose_concern(words, list_concerns(client).await?, "present")?;
+    let mut description = client.describe().await.map_err(|error| Error::new(error.kind(), &error))?;
+    client.survey(&mut description).await;
+    let warnings = Box::pin(list_warnings(client, description)).await;
+    mute_among(client, warnings, words).await
+}
+
+/// As [`mute`], for a caller that has the present warnings.
+pub async fn mute_among(client: &Client, warnings: Vec<Warning>, words: &str) -> Result<String, Error> {
+    let what = choose_concern(words, warnings.into_iter().map(|warning| warning.what).collect(), "present")?;
     Alerts(client).change(Change::Mute(what.clone())).await?;
     Ok(what)
 }

@@ -1,20 +1,20 @@
-//! The receivers of alerts, as `gossamer alert` has them. For the token and administrators.
+//! Warnings, the receivers of alerts and past messages, as `gossamer alert` has them. For the token and administrators.
 
-use gossamer_actions::alerts::{self, NewReceiver, Overview};
+use gossamer_actions::alerts::{self, NewReceiver, Overview, Warning};
 use gossamer_client::Client;
 use gossamer_proto::transport::channel::Body;
 use hyper::{Response, StatusCode};
 use serde::{Deserialize, Serialize};
 
 use crate::answer::{json, status};
+use crate::page::Page;
 use crate::refusal::Refusal;
 
 #[derive(Serialize)]
 struct Shown {
     #[serde(flatten)]
     overview: Overview,
-    /// Those that can be muted.
-    concerns: Vec<String>,
+    warnings: Vec<Warning>,
 }
 
 /// What a request to `POST /api/alerts` asks for.
@@ -22,6 +22,7 @@ struct Shown {
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Action {
     Add(Box<NewReceiver>),
+    Edit(Box<NewReceiver>),
     Remove(String),
     Test(String),
     Mute(String),
@@ -29,23 +30,28 @@ pub(crate) enum Action {
 }
 
 /// `GET /api/alerts`.
-pub(crate) async fn list(client: &Client) -> Result<Response<Body>, Refusal> {
-    Ok(json(&Shown {
-        overview: Overview::read(client).await?,
-        concerns: alerts::list_concerns(client).await?,
-    }))
+pub(crate) async fn list(page: &Page, client: &Client) -> Result<Response<Body>, Refusal> {
+    let overview = Overview::read(client).await?;
+    Ok(json(&Shown { overview, warnings: list_warnings(page).await? }))
 }
 
 /// `POST /api/alerts`.
-pub(crate) async fn act(client: &Client, action: Action) -> Result<Response<Body>, Refusal> {
+pub(crate) async fn act(page: &Page, client: &Client, action: Action) -> Result<Response<Body>, Refusal> {
     match action {
         Action::Add(receiver) => drop(receiver.add(client).await?),
+        Action::Edit(receiver) => drop(receiver.edit(client).await?),
         Action::Remove(name) => alerts::remove_receiver(client, &name).await?,
-        Action::Mute(words) => drop(alerts::mute(client, &words).await?),
+        Action::Mute(words) => drop(alerts::mute_among(client, list_warnings(page).await?, &words).await?),
         Action::Unmute(words) => drop(alerts::unmute(client, &words).await?),
         Action::Test(name) => {
             return Ok(json(&serde_json::json!({ "problem": alerts::test_receiver(client, &name).await? })));
         }
     }
     Ok(status(StatusCode::NO_CONTENT))
+}
+
+/// They come from the same description as the health line. Only a member gets the words that alerts use, and that a mute has to match.
+async fn list_warnings(page: &Page) -> Result<Vec<Warning>, Refusal> {
+    let description = page.description().await?;
+    Ok(Box::pin(alerts::list_warnings(page.clients.member(), description)).await)
 }

@@ -95,6 +95,9 @@ pub const PROGRAM_PASSWORDS: u32 = 4;
 /// The first level at which a receiver of alerts can have an access token.
 pub const ALERT_TOKENS: u32 = 5;
 
+/// The first level at which a receiver of alerts can be edited (ADR 162).
+pub const RECEIVER_EDITS: u32 = 5;
+
 /// The first level at which the session of an exclusive mount says whether its program should run, and why it has ended.
 pub const SUPERVISION: u32 = 5;
 

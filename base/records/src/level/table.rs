@@ -287,6 +287,7 @@ pub const LEVELS: &[Level] = &[
             ("NameCondition", &[1, 2]),
             ("Transaction", &[1, 2, 3]),
             // Status and alerts.
+            ("AlertChange", &[660]),
             ("Application", &[360, 361]),
             ("BackupChange", &[360]),
         ],

@@ -67,6 +67,10 @@ pub(super) fn describe(kind: Option<Kind>, node: u64) -> Words {
                 let details = format!("{} to {}", added.kind().name(), added.host);
                 ("receiver added", added.name, details)
             }
+            Some(AlertKind::Replace(edited)) => {
+                let details = format!("{} to {}", edited.kind().name(), edited.host);
+                ("receiver changed", edited.name, details)
+            }
             Some(AlertKind::Remove(name)) => ("receiver removed", name, String::new()),
             Some(AlertKind::Mute(what)) => ("concern muted", what, String::new()),
             Some(AlertKind::Unmute(what)) => ("mute ended", what, String::new()),

@@ -137,7 +137,7 @@ impl Remains {
     }
 }
 
-/// Returns the receivers of alerts that the `authors` have added, and that nobody has removed or replaced. `changes` are newest first.
+/// Returns the receivers of alerts that the `authors` have added or edited, and that nobody has removed since. `changes` are newest first.
 fn list_alert_receivers(changes: &[NotedChange], authors: &[String]) -> Vec<String> {
     let mut seen = BTreeSet::new();
     let mut names = Vec::new();
@@ -146,6 +146,8 @@ fn list_alert_receivers(changes: &[NotedChange], authors: &[String]) -> Vec<Stri
         let Some(command::Kind::Alerts(alerts)) = kind else { continue };
         let (name, is_added) = match &alerts.kind {
             Some(alert_change::Kind::Add(added)) => (&added.name, true),
+            // An edit by somebody else may keep what the authors have set.
+            Some(alert_change::Kind::Replace(edited)) if authors.contains(&change.by) => (&edited.name, true),
             Some(alert_change::Kind::Remove(name)) => (name, false),
             _ => continue,
         };

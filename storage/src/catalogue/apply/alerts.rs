@@ -1,4 +1,4 @@
-//! `AlertChange`: adds and removes the receivers of alerts, and mutes concerns.
+//! `AlertChange`: adds, replaces and removes the receivers of alerts, and mutes concerns.
 
 use gossamer_records::alert::{MAX_MUTED, MAX_RECEIVERS, MAX_TEXT_BYTES};
 use gossamer_records::v1::{self, alert_change::Kind, command};
@@ -25,6 +25,7 @@ pub(super) fn apply(
     draft.access().alerts = all;
     let shown = match kind {
         Kind::Add(receiver) => Kind::Add(Box::new(receiver.without_secrets())),
+        Kind::Replace(receiver) => Kind::Replace(Box::new(receiver.without_secrets())),
         other => other.clone(),
     };
     note(draft, context, command::Kind::Alerts(v1::AlertChange { kind: Some(shown) }), 0)?;
@@ -42,6 +43,19 @@ fn update(all: &mut v1::AlertSettings, change: &Kind) -> Result<(), Applied> {
             }
             all.last_number += 1;
             all.receivers.push(v1::AlertReceiver { number: all.last_number, ..*receiver.clone() });
+        }
+        Kind::Replace(receiver) => {
+            let stored = all.receivers.iter_mut().find(|stored| stored.name == receiver.name);
+            let stored = stored.ok_or(Applied::NotFound)?;
+            if stored.number != receiver.number {
+                return Err(Applied::Condition { found: None });
+            }
+            if receiver.check().is_err() {
+                return Err(Applied::Invalid);
+            }
+            // With a new number, it is told all that lasts, and former failures do not count against it.
+            all.last_number += 1;
+            *stored = v1::AlertReceiver { number: all.last_number, ..*receiver.clone() };
         }
         Kind::Remove(name) => {
             let at = all.receivers.iter().position(|receiver| receiver.name == *name);
