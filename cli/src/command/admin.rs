@@ -1,6 +1,6 @@
 //! `gossamer admin`: the people who manage the cluster without its token.
 
-use gossamer_actions::rights::{Departure, Remains, list_dependents};
+use gossamer_actions::rights::{Departure, Remains, list_dependents, name_purpose};
 use gossamer_client::administrators::Administrators;
 use gossamer_client::logins::Child;
 use gossamer_client::{Client, KeyInfo, Kind};
@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::group::check_departure;
 use super::left_behind::Report;
-use super::{own_client, session};
+use super::own_client;
 use crate::args::{AdminAction, Common};
 use crate::failure::Failure;
 use crate::show::{self, confirm, tell};
@@ -50,7 +50,7 @@ async fn tell_ended(client: &Client, name: &str, before: &[Child]) -> Result<(),
     let after = client.children().await?;
     let has_ended = |child: &&Child| child.name == name && after.iter().all(|kept| kept.id != child.id);
     for child in before.iter().filter(has_ended) {
-        let what = format!("{} {} {}", session::noun(child.purpose), child.id, child.device);
+        let what = format!("{} {} {}", name_purpose(child.purpose), child.id, child.device);
         tell!("Ended, because somebody else may have made it: {name}'s {}", what.trim_end());
     }
     Ok(())

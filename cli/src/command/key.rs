@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use gossamer_actions::rights::{Remains, TypedRights, date, find_remaining_access, list_dependents, scope};
+use gossamer_actions::rights::{
+    Remains, TypedRights, date, describe_end, find_remaining_access, list_dependents, scope,
+};
 use gossamer_actions::text::name::shown;
 use gossamer_client::{AskError, Client, KeyInfo, Kind};
 use gossamer_proto::rights::{GRANTS_AT_ONCE, GUESTS_NAME, Rights, is_login};
@@ -145,10 +147,14 @@ async fn end(common: &Common, name: &str, is_confirmed: bool) -> Result<(), Fail
     let dependents = list_dependents(&keys, name);
     let listed = dependents.join(", ");
     if !dependents.is_empty() && !is_confirmed && question::can_be_asked() {
-        tell!(
-            "These keys and links end with {name}, unless `gossamer key adopt` takes them over first: {listed}"
-        );
-        question::confirm("end them all").await?;
+        let consequences = describe_end(&keys, name);
+        for line in &consequences.lines {
+            tell!("gossamer: {line}");
+        }
+        tell!("gossamer: to adopt one, run `gossamer key adopt NAME`");
+        if let Some(action) = &consequences.question {
+            question::confirm(action).await?;
+        }
     }
     let ended = [&[name.to_owned()], &dependents[..]].concat();
     let is_own = own.as_ref().is_some_and(|own| ended.contains(own));

@@ -1,7 +1,7 @@
 //! Lists what stays in effect when a key or the token is revoked, so that a person can decide about it.
 
 use gossamer_actions::audit::Row;
-use gossamer_actions::rights::Remains;
+use gossamer_actions::rights::{Remains, name_purpose};
 use gossamer_client::provider::Provider;
 use gossamer_client::users::Users;
 use gossamer_client::{Client, LastingEffect, Target, best_informed};
@@ -10,7 +10,7 @@ use gossamer_proto::rights::EVERYTHING;
 use gossamer_proto::setting::TextSetting;
 use gossamer_proto::v1::{NotedChange, command};
 
-use super::{audit, session};
+use super::audit;
 use crate::failure::Failure;
 
 /// Number of public objects and buckets that are named.
@@ -158,7 +158,7 @@ async fn secrets(client: &Client) -> Result<Vec<String>, Failure> {
         secrets.push(format!(
             "{}'s {}: `gossamer session end {}`",
             child.name,
-            session::noun(child.purpose),
+            name_purpose(child.purpose),
             child.id
         ));
     }

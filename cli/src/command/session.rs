@@ -1,8 +1,8 @@
 //! `gossamer session`: login sessions, invitations, personal S3 keys and passwords for programs.
 
-use gossamer_actions::rights::list_dependents;
+use gossamer_actions::rights::{list_dependents, name_purpose};
 use gossamer_client::connect::given::refusals;
-use gossamer_client::logins::{Child, ChildId, Protocol, Purpose, id_of};
+use gossamer_client::logins::{Child, ChildId, Purpose, id_of};
 use gossamer_client::{Client, ConnectError, Kind};
 
 use super::{client_of, credential};
@@ -134,23 +134,11 @@ pub(super) async fn end(
     if has_ended { Ok(()) } else { Err(error.into()) }
 }
 
-/// What people call a child key.
-pub(super) fn noun(purpose: Purpose) -> &'static str {
-    match purpose {
-        Purpose::Session => "session",
-        Purpose::Invitation => "invitation",
-        Purpose::S3 => "S3 key",
-        Purpose::Password(Protocol::Smb) => "SMB password",
-        Purpose::Password(Protocol::WebDav) => "WebDAV password",
-        Purpose::Password(Protocol::Pair) => "pair key",
-    }
-}
-
 fn row(child: &Child, own: ChildId) -> Vec<String> {
     vec![
         child.id.to_string(),
         child.name.clone(),
-        noun(child.purpose).to_owned(),
+        name_purpose(child.purpose).to_owned(),
         size::minute(child.created_ms),
         child.until_ms.map(|until| format!("until {}", size::minute(until))).unwrap_or_default(),
         format!("{}{}", child.device, if child.id == own { " (this one)" } else { "" }),

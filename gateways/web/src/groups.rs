@@ -1,6 +1,6 @@
 //! Groups and their members, as `gossamer group` has them. They are listed, granted rights and ended as keys are.
 
-use gossamer_actions::rights::{Departure, spell_group};
+use gossamer_actions::rights::{Departure, describe_leaving, spell_group};
 use gossamer_client::Client;
 use gossamer_client::groups::Groups;
 use gossamer_proto::transport::channel::Body;
@@ -8,16 +8,18 @@ use gossamer_proto::v1::GroupStep;
 use hyper::Response;
 use serde::Deserialize;
 
+use crate::confirmation::Confirmation;
 use crate::keys::answer_remaining;
 use crate::refusal::Refusal;
 
 #[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
 pub(crate) struct GroupRequest {
     name: String,
     step: Step,
     #[serde(default)]
     members: Vec<String>,
+    #[serde(flatten)]
+    confirmation: Confirmation,
 }
 
 #[derive(Deserialize)]
@@ -37,7 +39,12 @@ pub(crate) async fn change(client: &Client, request: GroupRequest) -> Result<Res
     };
     let name = spell_group(&request.name);
     let keys = client.keys().await?;
-    Groups(client).change(step, &name, &request.members).await?;
-    let leaving = if step == GroupStep::Leave { request.members } else { Vec::new() };
-    Ok(answer_remaining(Departure::of_members(&keys, &name, leaving).find_kept(client).await?))
+    let leaving = if step == GroupStep::Leave { request.members.clone() } else { Vec::new() };
+    let consequences = describe_leaving(&keys, &name, &leaving);
+    let departure = Departure::of_members(&keys, &name, leaving);
+    let change = Box::pin(async {
+        Groups(client).change(step, &name, &request.members).await?;
+        Ok(answer_remaining(departure.find_kept(client).await?))
+    });
+    request.confirmation.run(consequences, change).await
 }

@@ -1,9 +1,10 @@
 //! Keys of people and programs, as `gossamer key` has them. The cluster decides who may change what.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use gossamer_actions::rights::{
-    Departure, ListedLink, Remains, TypedRights, date, find_remaining_access, list_dependents, scope,
+    Departure, ListedLink, Remains, TypedRights, date, describe_end, describe_revocation,
+    find_remaining_access, list_dependents, scope,
 };
 use gossamer_actions::text::name::shown;
 use gossamer_client::KeyInfo;
@@ -17,6 +18,7 @@ use hyper::{Response, StatusCode};
 use serde::{Deserialize, Serialize};
 
 use crate::answer::{json, status};
+use crate::confirmation::Confirmation;
 use crate::page::Page;
 use crate::refusal::Refusal;
 use crate::session::Session;
@@ -36,6 +38,10 @@ pub(crate) struct NewKeyRequest {
 pub(crate) struct Grant {
     grant: TypedRights,
     revoke: Vec<String>,
+    /// The rights within the revoked places that stay. Their places are spelled as they are stored.
+    keep: TypedRights,
+    #[serde(flatten)]
+    confirmation: Confirmation,
 }
 
 /// A key and its rights. Fields are only ever added.
@@ -73,6 +79,8 @@ struct KeyResponse {
     suspended: Option<&'static str>,
     /// The value at the provider that makes a person a member of this group.
     claim: Option<String>,
+    /// The names of its policies, if it is an S3 user.
+    policies: Option<Vec<String>>,
 }
 
 /// The answer to a change after which access has not ended as it was meant to.
@@ -99,7 +107,7 @@ enum Holder {
 }
 
 impl KeyResponse {
-    fn of(key: KeyInfo, people: &BTreeMap<String, Holder>, all: &[KeyInfo]) -> Self {
+    fn of(key: KeyInfo, people: &BTreeMap<String, Holder>, dependents: Vec<String>) -> Self {
         let other = match &key.name {
             name if name.starts_with(KEY_PREFIX) => Holder::Link,
             name if group::is_name(name) => Holder::Group,
@@ -117,7 +125,7 @@ impl KeyResponse {
             write,
             own,
             until: key.until_ms.map(gossamer_client::json::time),
-            dependents: list_dependents(all, &key.name),
+            dependents,
             maker: key.maker,
             groups: key.groups,
             is_administrator: key.is_administrator,
@@ -125,6 +133,7 @@ impl KeyResponse {
             suspended: key.binding.as_ref().and_then(|binding| binding.explain_suspension()),
             account: key.binding.map(|binding| binding.label),
             claim: key.claim,
+            policies: key.policies,
             withheld: key.withheld.iter().map(|scope| shown(scope).to_owned()).collect(),
             name: key.name,
             asleep: key.asleep,
@@ -157,7 +166,14 @@ impl Page {
         let mut people: BTreeMap<_, _> = invitations.map(|child| (child.name, Holder::Invited)).collect();
         let bound = keys.iter().filter(|key| key.binding.is_some()).map(|key| key.name.clone());
         people.extend(with_password.into_iter().chain(bound).map(|name| (name, Holder::Person)));
-        Ok(json(&keys.iter().map(|key| KeyResponse::of(key.clone(), &people, &keys)).collect::<Vec<_>>()))
+        let makers: BTreeSet<&String> = keys.iter().filter_map(|key| key.maker.as_ref()).collect();
+        let describe = |key: &KeyInfo| {
+            // Each search goes through all keys, and few keys are makers.
+            let dependents =
+                if makers.contains(&key.name) { list_dependents(&keys, &key.name) } else { Vec::new() };
+            KeyResponse::of(key.clone(), &people, dependents)
+        };
+        Ok(json(&keys.iter().map(describe).collect::<Vec<_>>()))
     }
 
     /// `POST /api/keys`. The key is shown only now: nobody else knows it.
@@ -167,7 +183,7 @@ impl Page {
         request: NewKeyRequest,
     ) -> Result<Response<Body>, Refusal> {
         let NewKeyRequest { name, rights, until } = request;
-        let grants = rights.parse()?;
+        let grants = Box::pin(rights.resolve(&session.client)).await?;
         if grants.is_empty() {
             return Err(Refusal::invalid("say what the key may do, and in which folder"));
         }
@@ -189,13 +205,20 @@ impl Page {
         name: &str,
         request: Grant,
     ) -> Result<Response<Body>, Refusal> {
-        let grants = request.grant.parse()?;
-        let revoked = request.revoke.iter().map(|typed| scope(typed)).collect::<Result<Vec<_>, _>>()?;
+        let Grant { grant, revoke, keep, confirmation } = request;
+        let client = &session.client;
+        let mut grants = Box::pin(grant.resolve(client)).await?;
+        grants.extend(keep.parse()?);
+        let revoked = revoke.iter().map(|typed| scope(typed)).collect::<Result<Vec<_>, _>>()?;
         if grants.is_empty() && revoked.is_empty() {
             return Err(Refusal::invalid("say what changes"));
         }
-        session.client.grant_key(name, &grants, &revoked).await?;
-        Ok(answer_remaining(Box::pin(find_remaining_access(&session.client, name, &grants, &revoked)).await?))
+        let consequences = describe_revocation(&client.keys().await?, name, &grants, &revoked);
+        let change = Box::pin(async {
+            client.grant_key(name, &grants, &revoked).await?;
+            Ok(answer_remaining(Box::pin(find_remaining_access(client, name, &grants, &revoked)).await?))
+        });
+        confirmation.run(consequences, change).await
     }
 
     /// `POST /api/adoptions/NAME`.
@@ -205,25 +228,35 @@ impl Page {
     }
 
     /// `DELETE /api/keys/NAME`.
-    pub(crate) async fn end_key(&self, session: &Session, name: &str) -> Result<Response<Body>, Refusal> {
-        let client = &session.client;
-        let keys = client.keys().await?;
-        if group::is_name(name) {
-            client.end_key(name).await?;
-            return Ok(answer_remaining(Departure::of_all(&keys, name).find_kept(client).await?));
-        }
-        let mut ended = list_dependents(&keys, name);
-        ended.push(name.to_owned());
-        let own = session.key.as_ref().and_then(Token::client);
-        // The search must not delay the end, unless it needs a key that ends.
-        let is_own = ended.iter().any(|key| Some(key.as_str()) == own);
-        if !is_own {
-            client.end_key(name).await?;
-        }
-        let remains = Remains::find(client, own, &ended, &keys).await;
-        if is_own {
-            client.end_key(name).await?;
-        }
-        Ok(answer_remaining(remains.summarize()))
+    pub(crate) async fn end_key(
+        &self,
+        session: &Session,
+        name: &str,
+        confirmation: Confirmation,
+    ) -> Result<Response<Body>, Refusal> {
+        let keys = session.client.keys().await?;
+        confirmation.run(describe_end(&keys, name), Box::pin(end(session, name, &keys))).await
     }
+}
+
+/// Ends a key, and answers with what it has set up and what stays. `keys` are from before its end.
+async fn end(session: &Session, name: &str, keys: &[KeyInfo]) -> Result<Response<Body>, Refusal> {
+    let client = &session.client;
+    if group::is_name(name) {
+        client.end_key(name).await?;
+        return Ok(answer_remaining(Departure::of_all(keys, name).find_kept(client).await?));
+    }
+    let mut ended = list_dependents(keys, name);
+    ended.push(name.to_owned());
+    let own = session.key.as_ref().and_then(Token::client);
+    // The search must not delay the end, unless it needs a key that ends.
+    let is_own = ended.iter().any(|key| Some(key.as_str()) == own);
+    if !is_own {
+        client.end_key(name).await?;
+    }
+    let remains = Remains::find(client, own, &ended, keys).await;
+    if is_own {
+        client.end_key(name).await?;
+    }
+    Ok(answer_remaining(remains.summarize()))
 }

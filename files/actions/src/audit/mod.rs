@@ -34,7 +34,7 @@ pub struct Row {
     pub by: Option<String>,
     change: &'static str,
     /// The key, node or setting that changed; empty for the token.
-    object: String,
+    pub object: String,
     /// What it is like now.
     details: String,
 }

@@ -6,6 +6,7 @@ mod ending;
 mod groups;
 mod home;
 mod links;
+mod losses;
 mod revoking;
 mod typed;
 
@@ -15,5 +16,8 @@ pub use ending::{Remains, list_dependents};
 pub use groups::{list_members, spell_group};
 pub use home::Home;
 pub use links::{ListedLink, choose_limit, list_links};
+pub use losses::{
+    describe_demotion, describe_end, describe_leaving, describe_promotion, describe_revocation, name_purpose,
+};
 pub use revoking::find_remaining_access;
 pub use typed::{TypedRights, date, scope};

@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 
 use gossamer_client::json::read_time;
+use gossamer_client::{Client, Kind};
 use gossamer_mqtt_codec::topic;
 use gossamer_proto::history::DAY_MS;
 use gossamer_proto::input::date::read_iso8601;
 use gossamer_proto::input::typed;
 use gossamer_proto::name;
-use gossamer_proto::rights::{self, EVERYTHING, Rights, TOPICS};
+use gossamer_proto::rights::{self, EVERYTHING, GRANTS_AT_ONCE, Rights, TOPICS};
 use serde::Deserialize;
 
 use crate::text::spelling::{spell_bucket, spell_path};
-use crate::{Error, text, usage};
+use crate::{Error, folder, text, usage};
 
 /// Folders as people type them, by the right that is granted there.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -34,8 +35,8 @@ impl TypedRights {
         let options = [(&self.read, Rights::READ), (&self.write, Rights::WRITE), (&self.own, Rights::OWN)];
         let mut all: BTreeMap<String, Rights> = BTreeMap::new();
         for (folders, rights) in options {
-            for folder in folders {
-                let known = all.entry(scope(folder)?).or_default();
+            for place in folders {
+                let known = all.entry(scope(place)?).or_default();
                 *known = *known | rights;
             }
         }
@@ -49,6 +50,41 @@ impl TypedRights {
             *known = *known | Rights::READ | Rights::WRITE;
         }
         Ok(all.into_iter().collect())
+    }
+
+    /// As [`TypedRights::parse`], for a form that asks for a folder: the name of one that exists may lack its last slash.
+    pub async fn resolve(mut self, client: &Client) -> Result<Vec<(String, Rights)>, Error> {
+        for places in [&mut self.read, &mut self.write, &mut self.own] {
+            // The cluster refuses more.
+            for place in places.iter_mut().take(GRANTS_AT_ONCE) {
+                let found = Box::pin(find_folder(client, place)).await?;
+                if let Some(found) = found {
+                    *place = found;
+                }
+            }
+        }
+        self.parse()
+    }
+}
+
+/// The folder that is meant by a name without a last slash. A file of that name comes first.
+async fn find_folder(client: &Client, given: &str) -> Result<Option<String>, Error> {
+    let given = typed::bare(given);
+    if given.is_empty() || name::is_folder(given) || rights::topics_of(given).is_some() {
+        return Ok(None);
+    }
+    let Ok(meant) = scope(&format!("{given}/")) else { return Ok(None) };
+    if !folder::exists(client, &meant).await? {
+        return Ok(None);
+    }
+    if !given.contains('/') {
+        return Ok(Some(meant));
+    }
+    match client.stat(&spell_path(given)).await {
+        Ok(_) => Ok(None),
+        // The owner of a folder may not look beside it.
+        Err(error) if matches!(error.kind(), Kind::NotFound | Kind::Refused) => Ok(Some(meant)),
+        Err(error) => Err(error.into()),
     }
 }
 
