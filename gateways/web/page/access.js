@@ -2,7 +2,7 @@
 
 import { ask, query } from './api.js';
 import { open } from './dialog.js';
-import { el } from './elements.js';
+import { el, showError } from './elements.js';
 import { moment } from './format.js';
 
 /**
@@ -20,7 +20,7 @@ export async function showAccess(name) {
     const { rows, left_out: leftOut } = await ask('GET', `/api/access${query({ name })}`);
     list.replaceChildren(...rows.map(drawRow), ...leftOut.map((text) => el('li.soft', {}, text)));
   } catch (problem) {
-    list.replaceChildren(el('li.error', { role: 'alert' }, /** @type {Error} */ (problem).message));
+    list.replaceChildren(showError(el('li.error', { role: 'alert' }), problem));
   }
 }
 

@@ -1,12 +1,17 @@
 /** Makes groups, and changes their members. */
 
 import { ask as request } from './api.js';
+import { confirmAndSend } from './confirm.js';
 import { ask } from './dialog.js';
 import { el } from './elements.js';
 import { showRemaining } from './remaining.js';
 import { spelledField } from './spelling.js';
+import { makeFilter } from './table.js';
 
 /** @typedef {{name: string, holder: string, groups: string[]}} Key */
+
+/** Above so many names, there is a field that narrows them down. */
+const UNFILTERED_NAMES = 12;
 
 /**
  * A box for each name.
@@ -18,8 +23,15 @@ import { spelledField } from './spelling.js';
 export function choiceFields(legend, names, chosen) {
   /** @type {HTMLInputElement[]} */
   const boxes = names.map((name) => el('input', { type: 'checkbox', checked: chosen.includes(name) }));
+  /** @type {HTMLElement[]} */
+  const labels = boxes.map((box, at) => el('label.check', {}, box, names[at]));
+  const filter = makeFilter('Find a name', () => {
+    for (const [at, label] of labels.entries()) label.hidden = !filter.matches(names[at]);
+  });
+  // Enter would send the form.
+  filter.element.addEventListener('keydown', (event) => { if (event.key === 'Enter') event.preventDefault(); });
   return {
-    element: names.length > 0 && el('fieldset', {}, el('legend', {}, legend), boxes.map((box, at) => el('label.check', {}, box, names[at]))),
+    element: names.length > 0 && el('fieldset', {}, el('legend', {}, legend), names.length > UNFILTERED_NAMES && filter.element, labels),
     value: () => names.filter((_, at) => boxes[at].checked),
   };
 }
@@ -29,7 +41,7 @@ export function choiceFields(legend, names, chosen) {
  * @param {string} group
  * @returns {string[]}
  */
-export function listMembers(keys, group) {
+function listMembers(keys, group) {
   return keys.filter(({ groups }) => groups.includes(group)).map(({ name }) => name);
 }
 
@@ -69,7 +81,12 @@ export function changeMembers(keys, name, done) {
       const leaving = present.filter((member) => !wanted.includes(member));
       const joining = wanted.filter((member) => !present.includes(member));
       try {
-        if (leaving.length) showRemaining('Some access remains', await request('POST', '/api/groups', { name, step: 'leave', members: leaving }));
+        if (leaving.length) {
+          const body = { name, step: 'leave', members: leaving };
+          const sent = await confirmAndSend({ title: `Remove members from ${name}?`, button: 'Remove', method: 'POST', path: '/api/groups', body });
+          if (!sent) return 'stay';
+          showRemaining('Some access remains', sent.answer);
+        }
         present = present.filter((member) => wanted.includes(member));
         if (joining.length) await request('POST', '/api/groups', { name, step: 'join', members: joining });
       } finally {

@@ -6,7 +6,7 @@ import { coded, copyable, el } from './elements.js';
 import { choiceFields } from './groups.js';
 import { findProvider } from './provider.js';
 import { qrCode } from './qr.js';
-import { rightsFields } from './rights.js';
+import { rightsFields, showFields } from './rights.js';
 import { spelledField } from './spelling.js';
 
 /** @typedef {{url: string, trust_url: ?string, fingerprints: string[], warning: ?string, notes: string[], svg: string, size: number}} Link */
@@ -23,13 +23,8 @@ export function invite(known, groups, done) {
   /** @type {HTMLFieldSetElement} */
   const own = el('fieldset', {}, fields);
   /** @type {HTMLInputElement} */
-  const hasOwn = el('input', { type: 'checkbox', checked: groups.length === 0, onchange: () => showOwn() });
-  // While they are hidden, the required fields are disabled, or they would block the form unseen.
-  const showOwn = () => {
-    own.hidden = !hasOwn.checked;
-    own.disabled = own.hidden;
-  };
-  showOwn();
+  const hasOwn = el('input', { type: 'checkbox', checked: groups.length === 0, onchange: () => showFields(own, hasOwn.checked) });
+  showFields(own, hasOwn.checked);
   /** @type {HTMLInputElement} */
   const home = el('input', { type: 'checkbox' });
   const choices = [joined.element, el('label.check', {}, home, 'A private space in home/'), el('label.check', {}, hasOwn, 'Rights of their own'), own];
@@ -73,5 +68,5 @@ function show(name, link) {
     link.warning && el('p.error', {}, coded(link.warning)),
     link.trust_url && el('p.soft', {}, `A new device first gets the cluster’s certificate at ${link.trust_url}. It has to show this fingerprint:`),
     link.fingerprints.map((fingerprint) => el('p.fingerprint', {}, el('code', {}, fingerprint))),
-  ]);
+  ], { secret: true });
 }
