@@ -94,7 +94,6 @@ pub struct SentMessage {
 }
 
 /// A present concern that alerts tell of.
-#[derive(Serialize)]
 pub struct Warning {
     /// Its few words, by which it is muted.
     pub what: String,

@@ -1,122 +1,119 @@
-/** Where the cluster calls for help: lists, adds, tests and removes receivers, and mutes concerns. */
+/** The Alerts screen: the present warnings, the receivers that are told of them, and the last messages. */
 
-import { ask as request } from './api.js';
-import { ask, field } from './dialog.js';
+import { addReceiver, changeAlerts, editReceiver, KINDS, removeReceiver } from './alerts-receiver.js';
+import { actionButton } from './button.js';
+import { open } from './dialog.js';
 import { coded, el } from './elements.js';
+import { moment } from './format.js';
+import { follow, now } from './health.js';
+import { LiveSection } from './live.js';
+import { drawTable } from './table.js';
 
 /**
- * @typedef {{ name: string, kind: string, host: string, problem: string | null }} Receiver
- * @typedef {{ receivers: Receiver[], muted: string[], concerns: string[], paused: boolean }} Alerts
+ * @typedef {import('./alerts-receiver.js').Receiver} Receiver
+ * @typedef {{what: string, title: string, next: string, is_problem: boolean}} Warning `what` are the words by which it is muted
+ * @typedef {{unix_ms: number, receiver: string, title: string}} Message
+ * @typedef {{warnings: Warning[], muted: string[], receivers: Receiver[], sent: Message[], paused: boolean}} Alerts
  */
 
 /**
- * The name of each kind of receiver, and an example of its address.
- * @type {Record<string, [string, string]>}
+ * @param {HTMLElement} main
+ * @param {string} path
+ * @returns {() => void}
  */
-const KINDS = {
-  text: ['Plain text, as for ntfy', 'https://ntfy.sh/a-long-secret-topic'],
-  json: ['JSON', 'https://chat.example/hooks/abc'],
-  mail: ['Mail', 'smtp://mail.example'],
-  heartbeat: ['Heartbeat, every minute while all is healthy', 'https://hc-ping.com/abc'],
-};
-
-/** @param {object} action */
-const act = (action) => request('POST', '/api/alerts', action);
-
-/** @param {unknown} problem */
-const explain = (problem) => (problem instanceof Error ? problem.message : String(problem));
-
-/** @param {HTMLElement} main */
-export function show(main) {
-  const receivers = el('ul.lines', {}, el('li', {}, 'Reading …'));
-  const concerns = el('ul.lines');
-  const pause = el('p.error', { hidden: true }, coded('The cluster was restored, so nothing is sent until `gossamer backup resume`.'));
-  let latest = 0;
-  const draw = async () => {
-    latest += 1;
-    const mine = latest;
-    try {
-      /** @type {Alerts} */
-      const all = await request('GET', '/api/alerts');
-      // An earlier answer may arrive later.
-      if (mine !== latest) return;
-      const known = [...new Set([...all.concerns, ...all.muted])];
-      pause.hidden = !all.paused;
-      receivers.replaceChildren(...all.receivers.length
-        ? all.receivers.map((one) => showReceiver(one, draw)) : [el('li.soft', {}, 'There are no receivers, so nobody is notified if a disk fails.')]);
-      concerns.replaceChildren(...known.length
-        ? known.map((what) => showConcern(what, all.muted.includes(what), draw)) : [el('li.soft', {}, 'Nothing is wrong.')]);
-    } catch (problem) {
-      receivers.replaceChildren(el('li.error', { role: 'alert' }, explain(problem)));
-      concerns.replaceChildren();
-    }
+export function show(main, path) {
+  const done = () => live.refresh();
+  /** @param {Alerts} alerts */
+  const draw = (alerts) => [drawWarnings(alerts, done), drawReceivers(alerts, done), drawMessages(alerts.sent)];
+  const live = new LiveSection('/api/alerts', draw);
+  main.append(live.element);
+  // Without a leader the list gets no answer, and must not go on saying that nothing is wrong.
+  let wasBad = isHealthBad();
+  const unfollow = follow(() => {
+    if (wasBad === isHealthBad()) return;
+    wasBad = !wasBad;
+    live.redraw();
+    live.refresh();
+  });
+  if (path === 'add') {
+    history.replaceState(null, '', '#/alerts');
+    addReceiver(done);
+  }
+  return () => {
+    unfollow();
+    live.stop();
   };
-  main.append(
-    el('section.keys', { 'aria-labelledby': 'receivers' },
-      el('div.heading', {}, el('h2', { id: 'receivers' }, 'Receivers of alerts'), el('button.primary', { type: 'button', onclick: () => add(draw) }, 'New receiver')),
-      el('p.soft', {}, 'Receivers are notified when a warning has lasted a minute, daily while it lasts, and when it is resolved.'), pause, receivers),
-    el('section.keys', { 'aria-labelledby': 'mutes' }, el('div.heading', {}, el('h2', { id: 'mutes' }, 'Warnings')),
-      el('p.soft', {}, 'A muted warning sends no alerts until it changes.'), concerns));
-  draw();
+}
+
+function isHealthBad() {
+  const { base, cluster } = /** @type {{base: ?string, cluster: ?{health: {state: string}}}} */ (now);
+  return base === null || cluster?.health.state === 'bad';
 }
 
 /**
- * @param {Receiver} receiver
+ * @param {{title: string, help: string, button?: HTMLElement}} heading
+ * @param {unknown} content
+ */
+function drawSection({ title, help, button }, content) {
+  return el('section.keys', { 'aria-label': title }, el('div.heading', {}, el('h2', {}, title), button), el('p.soft', {}, help), content);
+}
+
+/**
+ * @param {Alerts} alerts
  * @param {() => Promise<void>} done
  */
-function showReceiver({ name, kind, host, problem }, done) {
-  const state = el(problem ? 'p.error' : 'p.soft', { role: 'status' }, problem);
-  const test = async () => {
-    state.className = 'soft';
-    state.textContent = 'Sending …';
-    const failure = await act({ test: name }).then((answer) => answer.problem, explain);
-    state.className = failure ? 'error' : 'soft';
-    state.textContent = failure ?? 'The test was accepted.';
+function drawWarnings({ warnings, muted }, done) {
+  const over = muted.filter((words) => !warnings.some(({ what }) => what === words));
+  const items = [...warnings, ...over.map((what) => ({ what, title: what, next: 'This has ended or changed, so its mute is about to end.', is_problem: false }))];
+  /** @param {Warning} warning */
+  const cells = ({ what, title, next, is_problem: isProblem }) => {
+    const isMuted = muted.includes(what);
+    const label = isMuted ? 'Unmute' : 'Mute';
+    const toggle = () => changeAlerts(isMuted ? { unmute: what } : { mute: what }).finally(done);
+    return [
+      [el(isProblem ? 'span.state.bad' : 'span.state.warning', {}, coded(title)), isMuted && el('span.badge', {}, 'muted')],
+      coded(next),
+      actionButton(label, toggle, { name: `${label}: ${title}` }),
+    ];
   };
-  const remove = () => ask({
-    title: `Remove the receiver ${name}?`, content: el('p', {}, 'It gets no further message.'), button: 'Remove', danger: true,
-    act: () => act({ remove: name }).then(done),
-  });
-  return el('li', {}, el('div', {}, el('b', {}, name), el('p.soft', {}, `${kind} · ${host}`), state),
-    el('div.buttons', {},
-      el('button', { type: 'button', 'aria-label': `Test ${name}`, onclick: test }, 'Test'),
-      el('button', { type: 'button', 'aria-label': `Remove ${name}`, onclick: remove }, 'Remove')));
+  const empty = isHealthBad() ? 'Something is wrong: see the top of the screen.' : 'Nothing is wrong.';
+  return drawSection({ title: 'Warnings', help: 'A muted warning sends no alerts until it changes.' },
+    drawTable({ label: 'Warnings', headings: ['Warning', 'What to do', ''], items, cells, empty }));
 }
 
 /**
- * @param {string} what
- * @param {boolean} isMuted
+ * @param {Alerts} alerts
  * @param {() => Promise<void>} done
  */
-function showConcern(what, isMuted, done) {
-  const error = el('p.error', { role: 'alert' });
-  const verb = isMuted ? 'Unmute' : 'Mute';
-  const toggle = () => act({ [verb.toLowerCase()]: what }).then(done, (problem) => { error.textContent = explain(problem); });
-  return el('li', {}, el('div', {}, el('b', {}, what), isMuted && el('span.badge', {}, 'muted'), error),
-    el('div.buttons', {}, el('button', { type: 'button', 'aria-label': `${verb}: ${what}`, onclick: toggle }, verb)));
+function drawReceivers({ receivers, paused }, done) {
+  /** @param {Receiver} receiver */
+  const cells = (receiver) => {
+    const { name, kind, host, problem } = receiver;
+    const buttons = el('div.buttons', {},
+      actionButton('Test', () => testReceiver(name).finally(done), { name: `Test ${name}` }),
+      actionButton('Edit', () => editReceiver(receiver, done), { name: `Edit ${name}` }),
+      actionButton('Remove', () => removeReceiver(receiver, receivers, done), { name: `Remove ${name}` }));
+    return [name, KINDS[kind]?.label ?? kind, [host, problem && el('div.error', {}, coded(problem))], buttons];
+  };
+  const button = el('button.primary', { type: 'button', onclick: () => addReceiver(done) }, 'New receiver');
+  const help = 'Receivers are notified when a warning has lasted a minute, daily while it lasts, and when it is resolved.';
+  const empty = 'There are no receivers, so nobody is notified if a disk fails.';
+  return drawSection({ title: 'Receivers of alerts', help, button }, [
+    paused && el('p.error', {}, coded('The cluster was restored, so nothing is sent until `gossamer backup resume`.')),
+    drawTable({ label: 'Receivers', headings: ['Name', 'Kind', 'Server', ''], items: receivers, cells, empty }),
+  ]);
 }
 
-/** @param {() => Promise<void>} done */
-function add(done) {
-  /** @param {object} [more] */
-  const input = (more) => el('input', { autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false', ...more });
-  const [name, url, to, from, user] = [input({ required: true, autofocus: true }), input({ required: true }), input(), input(), input()];
-  const password = input({ type: 'password', autocomplete: 'new-password' });
-  const kind = el('select', { onchange: () => adapt() }, Object.entries(KINDS).map(([value, [label]]) => el('option', { value }, label)));
-  const mail = el('div', {}, field('To', to, 'Separate multiple addresses with commas.'), field('From', from, 'Defaults to the user, or to the first address above.'));
-  const adapt = () => {
-    url.placeholder = KINDS[kind.value][1];
-    to.required = kind.value === 'mail';
-    mail.hidden = !to.required;
-  };
-  adapt();
-  const send = () => {
-    const addresses = mail.hidden ? {} : { to: to.value.split(/[\s,]+/).filter(Boolean), from: from.value };
-    return act({ add: { name: name.value.trim(), kind: kind.value, url: url.value, user: user.value.trim(), password: password.value, ...addresses } }).then(done);
-  };
-  ask({
-    title: 'New receiver', button: 'Add', act: send,
-    content: [field('Name', name), field('Kind', kind), field('URL', url, 'Only the host is displayed later.'), mail,
-      field('User', user, 'Only if the server needs a login.'), field('Password', password, 'Or, without a user, an access token of ntfy.')],
-  });
+/** @param {string} name */
+async function testReceiver(name) {
+  const { problem } = await changeAlerts({ test: name });
+  open(`Test of ${name}`, problem ? el('p.error', { role: 'alert' }, coded(problem)) : el('p', { role: 'status' }, 'The test was accepted.'));
+}
+
+/** @param {Message[]} items */
+function drawMessages(items) {
+  /** @param {Message} message */
+  const cells = ({ unix_ms: ms, receiver, title }) => [moment(ms), receiver, title];
+  return drawSection({ title: 'Past messages', help: 'The last 50 that receivers have accepted. They are forgotten when all machines stop.' },
+    drawTable({ label: 'Past messages', headings: ['Time', 'To', 'Message'], items, cells, empty: 'There are none.' }));
 }

@@ -1,6 +1,7 @@
 //! Warnings, the receivers of alerts and past messages, as `gossamer alert` has them. For the token and administrators.
 
 use gossamer_actions::alerts::{self, NewReceiver, Overview, Warning};
+use gossamer_actions::health::Wording;
 use gossamer_client::Client;
 use gossamer_proto::transport::channel::Body;
 use hyper::{Response, StatusCode};
@@ -14,7 +15,17 @@ use crate::refusal::Refusal;
 struct Shown {
     #[serde(flatten)]
     overview: Overview,
-    warnings: Vec<Warning>,
+    warnings: Vec<ShownWarning>,
+}
+
+#[derive(Serialize)]
+struct ShownWarning {
+    /// The words by which it is muted.
+    what: String,
+    /// The same, with machines by name.
+    title: String,
+    next: String,
+    is_problem: bool,
 }
 
 /// What a request to `POST /api/alerts` asks for.
@@ -32,7 +43,15 @@ pub(crate) enum Action {
 /// `GET /api/alerts`.
 pub(crate) async fn list(page: &Page, client: &Client) -> Result<Response<Body>, Refusal> {
     let overview = Overview::read(client).await?;
-    Ok(json(&Shown { overview, warnings: list_warnings(page).await? }))
+    let wording = Wording::of(&page.description().await?);
+    let show = |Warning { what, next, is_problem }| ShownWarning {
+        title: wording.sentence(&what),
+        what,
+        next: wording.sentence(&next),
+        is_problem,
+    };
+    let warnings = list_warnings(page).await?.into_iter().map(show).collect();
+    Ok(json(&Shown { overview, warnings }))
 }
 
 /// `POST /api/alerts`.
