@@ -1,7 +1,6 @@
 //! `gossamer config`: settings of the whole cluster.
 
 use gossamer_actions::Consequences;
-pub(super) use gossamer_actions::settings::shown;
 use gossamer_actions::settings::{self, Change, Row};
 use gossamer_client::{Client, Kind, SettingInfo};
 use gossamer_proto::input::typed;

@@ -12,7 +12,7 @@
 //! - [`retention`]: undo periods, purges and the schedules of snapshots
 //! - [`access`]: who can do what in a place, why, and what ends it
 //! - [`machines`]: what draining or removing one means, and retiring a disk
-//! - [`alerts`]: adds, lists and tests their receivers, and mutes concerns
+//! - [`alerts`]: adds, lists and tests their receivers, and mutes concerns; [`audit`]: the audit log in words
 //! - [`smb_setup`], [`webdav_setup`]: what a person is told with a new password for programs
 //! - [`text`]: names, sizes and durations, as they are typed and shown; [`look_alike`]: names that look like a missing one
 //!
@@ -26,6 +26,7 @@
 
 pub mod access;
 pub mod alerts;
+pub mod audit;
 mod clash;
 pub mod condition;
 mod consequences;
@@ -47,8 +48,8 @@ pub mod settings;
 pub mod smb_setup;
 pub mod text;
 pub mod undo;
-pub mod versions;
 pub mod unfinished;
+pub mod versions;
 pub mod webdav_setup;
 
 pub use consequences::Consequences;

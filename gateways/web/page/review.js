@@ -19,7 +19,7 @@ export function review() {
    * @param {string} path at which it is ended
    */
   const line = (what, path) => {
-    const end = () => ask({ title: `End the ${what}?`, button: 'End it', danger: true, act: () => request('DELETE', path).then(draw) });
+    const end = () => ask({ title: `End the ${what}?`, button: 'End it', danger: true, act: () => request('DELETE', path, { confirmed: true }).then(draw) });
     return el('li', {}, el('b', {}, what), el('button', { type: 'button', 'aria-label': `End the ${what}`, onclick: end }, 'End'));
   };
   /** @param {Key} key */

@@ -1,9 +1,11 @@
 /** Topics: follow a filter live, and write to one under a name. */
 
 import { ask, query, refusal, ROOT, usualHeaders } from './api.js';
-import { el, say } from './elements.js';
+import { ask as askUser } from './dialog.js';
+import { el, say, showError } from './elements.js';
 import { counted } from './format.js';
-import { session } from './session.js';
+import { TOPICS } from './rights.js';
+import { may, session } from './session.js';
 
 /** Maximum number of messages that are shown; the oldest are dropped. */
 const KEPT = 500;
@@ -20,9 +22,12 @@ const SPOKEN = 1;
 const TIME = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digit', second: '2-digit' });
 
 export function show(main) {
-  const stored = (key, fallback) => localStorage.getItem(key) ?? fallback;
+  // Several people may use this browser.
+  const stored = (key, fallback) => localStorage.getItem(`${key} of ${session.name}`) ?? fallback;
+  const store = (key, value) => localStorage.setItem(`${key} of ${session.name}`, value);
+  const granted = listGranted();
   const input = (id, value, more = {}) => el('input', { id, value, autocomplete: 'off', spellcheck: 'false', ...more });
-  const filter = input('filter', stored('filter', '#'), { required: true, 'aria-describedby': 'filter-help' });
+  const filter = input('filter', stored('filter', granted[0] ?? '#'), { required: true, 'aria-describedby': 'filter-help' });
   const state = el('p.soft', { role: 'status' });
   const error = el('p.error', { role: 'alert' });
   const log = el('div.log', { role: 'log', 'aria-label': 'Messages', tabindex: 0 });
@@ -66,20 +71,28 @@ export function show(main) {
     stop = mine;
     error.textContent = '';
     log.replaceChildren();
-    localStorage.setItem('filter', filter.value);
+    incoming = [];
     const wanted = filter.value.trim();
+    const opened = () => {
+      store('filter', wanted);
+      say(state, `Following ${wanted === '#' ? 'all topics' : wanted}.`);
+    };
     while (!mine.signal.aborted) {
       try {
-        await read(`/api/topics${query({ filter: wanted })}`, mine.signal, () => say(state, `Following ${wanted === '#' ? 'all topics' : wanted}.`), (message) => {
+        await read(`/api/topics${query({ filter: wanted })}`, mine.signal, opened, (message) => {
           incoming.push(message);
           if (incoming.length > 2 * KEPT) incoming = incoming.slice(-KEPT);
         });
         say(state, 'The connection ended. Connecting again …');
       } catch (failed) {
         if (mine.signal.aborted) return;
+        if (failed.kind === 'denied') {
+          say(state, granted.length ? `You may not follow ${wanted}. Choose one of your topics.` : 'You may not follow any topics yet. Whoever runs this cluster can allow that under People.');
+          return;
+        }
         if (failed.status && !failed.passes) {
           say(state, '');
-          error.textContent = failed.message;
+          showError(error, failed);
           return;
         }
         say(state, 'The machine does not answer. Some messages may be missing. Connecting again …');
@@ -88,17 +101,23 @@ export function show(main) {
     }
   };
 
+  let isSending = false;
   const send = async (event) => {
     event.preventDefault();
+    if (isSending) return;
+    isSending = true;
     failure.textContent = '';
-    localStorage.setItem('topic', topic.value);
-    localStorage.setItem('name', name.value);
+    store('topic', topic.value);
+    store('name', name.value);
+    const message = { topic: topic.value.trim(), text: text.value, retain: retain.checked, from: name.value.trim() || undefined };
     try {
-      await ask('POST', '/api/topics', { topic: topic.value.trim(), text: text.value, retain: retain.checked, from: name.value.trim() || undefined });
-      text.value = '';
+      await ask('POST', '/api/topics', message);
+      // The user may have begun the next message.
+      if (text.value.startsWith(message.text)) text.value = text.value.slice(message.text.length);
     } catch (refused) {
-      failure.textContent = refused.message;
+      showError(failure, refused.kind === 'denied' ? `You may not send to ${message.topic}.` : refused);
     }
+    isSending = false;
     text.focus();
   };
   text.addEventListener('keydown', (event) => {
@@ -109,9 +128,14 @@ export function show(main) {
   });
 
   const field = (label, control) => el('div.field', {}, el('label', { for: control.id }, label), control);
+  const choose = (one) => {
+    filter.value = one;
+    follow();
+  };
   main.append(el('section.topics', { 'aria-label': 'Topics' },
     el('form', { onsubmit: follow }, field('Follow', filter), el('button', {}, 'Follow'),
       el('p.soft', { id: 'filter-help' }, el('code', {}, '#'), ' is every topic, ', el('code', {}, 'press/#'), ' all below press, ', el('code', {}, '+/temperature'), ' one level of any name.')),
+    granted.length > 0 && el('div.buttons', { role: 'group', 'aria-label': 'Your topics' }, granted.map((one) => el('button', { type: 'button', onclick: () => choose(one) }, one))),
     error, state, el('div.log-box', {}, log, unseen),
     el('form', { onsubmit: send, 'aria-label': 'Write a message' }, field('Write to', topic), field('Your name', name),
       el('div.field.text', {}, el('label', { for: 'text' }, 'Message'), text), el('label.check', {}, retain, 'Retain for later subscribers'),
@@ -123,10 +147,37 @@ export function show(main) {
   };
 }
 
+/** The filters that the user was allowed to follow. One who may read everything needs none. */
+function listGranted() {
+  if (may('read', '/')) return [];
+  return session.rights.filter(({ read, place }) => read && place.startsWith(TOPICS)).map(({ place }) => place.slice(TOPICS.length));
+}
+
 function line({ topic, text, base64, retained, at_ms: at, from, lost }) {
   const content = text ?? `${counted(Math.floor((base64?.length ?? 0) * 3 / 4), 'byte')} of binary data`;
-  return el('p', {}, el('time', {}, at ? TIME.format(new Date(at)) : ''), el('span.topic', {}, topic), from && el('b', {}, from), el('span.text', { dir: 'auto' }, typeof content === 'string' ? new Text(content) : content), retained && el('span.soft', {}, 'kept'),
-    lost && el('span.soft', {}, `at least ${counted(lost, 'message')} missing before it`));
+  // A message to a topic of files would replace the file.
+  const isRemovable = retained && !topic.startsWith('$');
+  const element = el('p', {}, el('time', {}, at ? TIME.format(new Date(at)) : ''), el('span.topic', {}, topic), from && el('b', {}, from),
+    el('span.text', { dir: 'auto' }, content === '' ? el('span.soft', {}, 'empty') : new Text(content)), retained && el('span.soft', {}, 'retained'),
+    lost && el('span.soft', {}, `at least ${counted(lost, 'message')} missing before it`),
+    isRemovable && el('button.quiet', { type: 'button', 'aria-label': `Remove the retained message of ${topic}`, onclick: () => removeRetained(topic, element) }, 'Remove'));
+  return element;
+}
+
+/** In MQTT, an empty message does that. */
+function removeRetained(topic, element) {
+  askUser({
+    title: `Remove the retained message of ${topic}?`, button: 'Remove', danger: true,
+    content: el('p', {}, 'Later subscribers no longer get the message that is retained there now. Present subscribers get an empty one.'),
+    act: async () => {
+      try {
+        await ask('POST', '/api/topics', { topic, text: '', retain: true });
+      } catch (refused) {
+        throw refused.kind === 'denied' ? new Error(`You may not change ${topic}.`) : refused;
+      }
+      element.remove();
+    },
+  });
 }
 
 /** Reads server-sent events. EventSource would hide why a machine refuses. */

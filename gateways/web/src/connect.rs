@@ -60,7 +60,10 @@ impl Page {
         session: &Session,
         request: ConnectRequest,
     ) -> Result<Response<Body>, Refusal> {
-        let grants = request.rights.map(|typed| typed.parse()).transpose()?;
+        let grants = match request.rights {
+            Some(typed) => Some(Box::pin(typed.resolve(&session.client)).await?),
+            None => None,
+        };
         if grants.as_ref().is_some_and(Vec::is_empty) {
             return Err(Refusal::invalid("say what the key may do, or leave `rights` out"));
         }

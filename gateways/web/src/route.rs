@@ -33,7 +33,9 @@ use crate::refusal::{Refusal, RefusalKind};
 use crate::request_log::LoggedRequest;
 use crate::revocable::ForToken;
 use crate::session::Session;
-use crate::{access, alerts, applications, assets, backups, first_steps, groups, machines, names, unfinished};
+use crate::{
+    access, alerts, applications, assets, backups, first_steps, groups, machines, names, people, unfinished,
+};
 use crate::{dav, storage, websocket};
 
 /// A request without its body.
@@ -310,11 +312,11 @@ impl Page {
             }
             ("GET", "/api/alerts") => {
                 session.check_administrator().await?;
-                Box::pin(alerts::list(client)).await
+                Box::pin(alerts::list(self, client)).await
             }
             ("POST", "/api/alerts") => {
                 session.check_administrator().await?;
-                Box::pin(alerts::act(client, self.read_body(call, body).await?)).await
+                Box::pin(alerts::act(self, client, self.read_body(call, body).await?)).await
             }
             ("GET", "/api/first-steps") => Box::pin(first_steps::show(self, session)).await,
             _ if path.starts_with(backups::PATH) => Box::pin(backups::route(self, call, session, body)).await,
@@ -329,6 +331,9 @@ impl Page {
             ("GET", "/api/access") => Box::pin(access::list(client, call.query("name"))).await,
             ("POST", "/api/groups") => {
                 Box::pin(groups::change(client, self.read_body(call, body).await?)).await
+            }
+            (_, "/api/audit" | "/api/administrators") => {
+                Box::pin(people::route(self, call, session, body)).await
             }
             ("GET", "/api/keys") => self.keys(session).await,
             ("POST", "/api/keys") => self.make_key(session, self.read_body(call, body).await?).await,
@@ -375,7 +380,9 @@ impl Page {
                     ("DELETE", "subscriptions") => Box::pin(provider::end_subscription(session, &name)).await,
                     ("DELETE", "sessions") => self.end_login(session, &name).await,
                     ("POST", "adoptions") => Box::pin(self.adopt_key(session, &name)).await,
-                    ("DELETE", "keys") => Box::pin(self.end_key(session, &name)).await,
+                    ("DELETE", "keys") => {
+                        Box::pin(self.end_key(session, &name, self.read_body(call, body).await?)).await
+                    }
                     _ => Err(nothing_here()),
                 }
             }

@@ -48,7 +48,8 @@ struct MessageEvent<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     base64: Option<String>,
     retained: bool,
-    at_ms: u64,
+    /// When it has arrived. A subscriber does not learn when a retained message was published.
+    at_ms: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     from: Option<&'a str>,
     /// How many messages are missing before it.
@@ -68,7 +69,7 @@ fn event(message: &Message, at_ms: u64) -> Bytes {
         text,
         base64: text.is_none().then(|| BASE64.encode(&message.payload)),
         retained: message.is_kept,
-        at_ms,
+        at_ms: (!message.is_kept).then_some(at_ms),
         from: message.from.as_deref(),
         lost: message.lost,
     };

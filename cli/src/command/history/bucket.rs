@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use gossamer_actions::retention::assess_bucket_period;
+use gossamer_actions::text::history::versioning;
 use gossamer_client::folders::{Entries, Entry};
 use gossamer_client::history::{Bucket, SetBucket, Usage};
 use gossamer_client::{Client, Kind};
@@ -150,14 +151,5 @@ impl Row {
         }
         let sizes = [self.undo_bytes, self.snapshot_bytes, self.version_bytes].map(size::bytes);
         [self.bucket + "/", keep, self.versioning.to_owned(), self.lock].into_iter().chain(sizes).collect()
-    }
-}
-
-/// The state of versioning, as `--versioning` takes it.
-pub(super) fn versioning(versioning: Versioning) -> &'static str {
-    match versioning {
-        Versioning::Off => "off",
-        Versioning::Enabled => "on",
-        Versioning::Suspended => "suspended",
     }
 }

@@ -1,6 +1,7 @@
 //! `gossamer snapshot schedule add`, `set`, `ls` and `rm`
 
 use gossamer_actions::retention::schedule::{self, Row, StoredSchedule, count_snapshots};
+use gossamer_actions::text::history::{describe_schedule, describe_timing};
 use gossamer_actions::text::name::shown;
 use gossamer_client::Client;
 use gossamer_client::history::FolderSnapshot;
@@ -32,7 +33,7 @@ async fn add(common: &Common, name: String, scope: Scope, options: &ScheduleOpti
     let schedule =
         SnapshotSchedule::new(name, scope.folder, timing.apply_to(Timing::USUAL), retention.apply_to(None));
     schedule::add(&client, &schedule).await?;
-    inform!(common, "gossamer: {} takes snapshots {}{warning}", schedule.name, describe(&schedule));
+    inform!(common, "gossamer: {} takes snapshots {}{warning}", schedule.name, describe_schedule(&schedule));
     say(common, &schedule, &[])
 }
 
@@ -46,7 +47,7 @@ async fn set(common: &Common, name: &str, options: &ScheduleOptions, yes: bool) 
     let untold = Consent::Required.unless_given(yes).obtain(stored.assess_change(&schedule)).await?;
     stored.change(&client, &schedule).await?;
     untold.tell(common);
-    inform!(common, "gossamer: {name} takes snapshots {}", describe(&schedule));
+    inform!(common, "gossamer: {name} takes snapshots {}", describe_schedule(&schedule));
     say(common, &schedule, &stored.snapshots)
 }
 
@@ -113,13 +114,3 @@ fn say(common: &Common, schedule: &SnapshotSchedule, snapshots: &[FolderSnapshot
     })
 }
 
-/// Such as `of trips/ every 1h, and keeps the last 24`.
-pub(super) fn describe(schedule: &SnapshotSchedule) -> String {
-    let what = if schedule.folder.is_empty() { "everything" } else { &schedule.folder };
-    format!("of {what} every {}, and keeps {}", describe_timing(&schedule.timing), schedule.retention)
-}
-
-fn describe_timing(timing: &Timing) -> String {
-    let time = timing.time.as_ref().map(|time| format!(" at {time}"));
-    size::retention(timing.every_ms) + &time.unwrap_or_default()
-}

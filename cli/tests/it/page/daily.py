@@ -34,8 +34,8 @@ def spells(page):
     press(page, "Choose")
     press(page, "Make the link")
     shown(page, "The invitation for juergen")
-    page.keyboard.press("Escape")
-    page.get_by_role("region", name="People").get_by_text(f"reads {TOP}").wait_for()
+    page.get_by_role("dialog").get_by_role("button", name="Close").click()
+    page.get_by_role("region", name="People").get_by_text(f"Read and write: {TOP}").wait_for()
     assert "juergen" not in page.get_by_role("region", name="Keys for programs").inner_text()
 
 

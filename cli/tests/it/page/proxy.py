@@ -56,7 +56,7 @@ def invitation(owner, anna):
     owner.get_by_label("For whom").fill("anna")
     press(owner, "Make the link")
     link = owner.get_by_label("The link of the invitation").input_value()
-    owner.keyboard.press("Escape")
+    owner.get_by_role("dialog").get_by_role("button", name="Close").click()
     anna.goto(link)
     choose_password(anna, "first password")
     anna.wait_for_url(f"{PAGE}#/files/**")

@@ -60,7 +60,7 @@ impl Page {
         request: InviteRequest,
     ) -> Result<Response<Body>, Refusal> {
         let InviteRequest { name, rights, groups, home, reset, provider } = request;
-        let mut grants = rights.parse()?;
+        let mut grants = Box::pin(rights.resolve(&session.client)).await?;
         let groups: Vec<String> = groups.iter().map(|typed| spell_group(typed)).collect();
         if reset != (grants.is_empty() && groups.is_empty() && !home) {
             return Err(Refusal::invalid(

@@ -16,6 +16,7 @@ mod links;
 mod logins;
 mod machines;
 mod parsing;
+mod people;
 mod provider;
 mod revoked;
 mod sessions;
