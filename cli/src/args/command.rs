@@ -329,13 +329,10 @@ pub(crate) enum Command {
     Connect(Connect),
     /// List the active mounts and their locks
     #[command(
-        after_help = "Examples:\n  gossamer mounts\n  gossamer mounts --end 5f3a9c0e12b4d678\n\nRead-only mounts are not listed."
+        after_help = "Examples:\n  gossamer mounts\n  gossamer mounts --move apps/notes/ --to cellar\n  \
+        gossamer mounts --end 5f3a9c0e12b4d678\n\nRead-only mounts are not listed."
     )]
-    Mounts {
-        /// Evict this mount; it loses its locks and any data that it has not written yet
-        #[arg(long, value_name = "ID")]
-        end: Option<gossamer_client::mount::SessionId>,
-    },
+    Mounts(Mounts),
     /// Show who changed keys, machines and settings
     #[command(after_help = "Example:\n  gossamer audit\n\n\
         Shows the last 1,000 changes, newest first, followed by the objects and buckets that are currently public. `gossamer stat` \
@@ -378,4 +375,20 @@ pub(crate) enum Command {
     #[cfg(feature = "servers")]
     #[command(flatten)]
     OfServers(super::ServerCommand),
+}
+
+#[derive(clap::Args, Debug)]
+pub(crate) struct Mounts {
+    /// Evict this mount; it loses its locks and any data that it has not written yet
+    #[arg(long, value_name = "ID")]
+    pub(crate) end: Option<gossamer_client::mount::SessionId>,
+    /// Stop the application in this folder cleanly, and start it on a machine that waits for it
+    #[arg(long = "move", value_name = "FOLDER/", conflicts_with = "end")]
+    pub(crate) moved: Option<String>,
+    /// With --move: that machine, or the ID of its mount; default: the only one
+    #[arg(long, value_name = "MACHINE", requires = "moved")]
+    pub(crate) to: Option<String>,
+    /// With --move: do not ask
+    #[arg(short, long, requires = "moved")]
+    pub(crate) yes: bool,
 }

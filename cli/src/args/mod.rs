@@ -61,7 +61,7 @@ pub(crate) use alert::{AddReceiver, AlertAction};
 pub(crate) use cluster::{
     Bench, Config, ConfigAction, Discover, Grants, Key, KeyAction, Login, Nodes, Ping, Recover, Status,
 };
-pub(crate) use command::Command;
+pub(crate) use command::{Command, Mounts};
 pub(crate) use files::{Choice, Cp, Du, Find, Get, Ls, Mv, Put, Rm, Stat, Sync, Verify, Watch};
 pub(crate) use history::{
     At, Bucket, History, Keep, Lock, Past, Purge, Rollback, Since, SnapshotAction, Undo, Versioning, When,

@@ -225,7 +225,7 @@ async fn run_client(mut common: Common, mut command: Command) -> Result<(), Fail
         Command::Login { credential } => Box::pin(login::login(common, credential)).await,
         Command::Logout => login::logout(common).await,
         Command::Connect(connect) => Box::pin(connect::run(common, connect)).await,
-        Command::Mounts { end } => Box::pin(mounts::run(common, end)).await,
+        Command::Mounts(args) => Box::pin(mounts::run(common, args)).await,
         Command::Audit { public } => {
             audit::run(common, if public { audit::Part::Public } else { audit::Part::All }).await
         }

@@ -1,16 +1,20 @@
-//! `gossamer mounts`: lists the mounts that may write, or evicts one.
+//! `gossamer mounts`: lists the mounts that may write, evicts one, or moves an application.
 
 use std::time::Duration;
 
+use gossamer_actions::applications::Move;
 use gossamer_actions::text::name::shown;
+use gossamer_client::Client;
+use gossamer_client::folders::as_folder;
 use gossamer_client::mount::{MountError, SessionId};
 use gossamer_proto::v1::MountState;
 use serde::Serialize;
 
-use super::own_client;
-use crate::args::Common;
+use super::{full_entry, own_client};
+use crate::args::{self, Common};
 use crate::failure::{Failure, NOT_FOUND};
-use crate::show::{self, table};
+use crate::question;
+use crate::show::{self, inform, table};
 
 /// A mount in JSON. Fields are only ever added.
 #[derive(Serialize)]
@@ -38,9 +42,12 @@ struct Row {
     locked: Vec<String>,
 }
 
-pub(super) async fn run(common: &Common, end: Option<SessionId>) -> Result<(), Failure> {
+pub(super) async fn run(common: &Common, args: args::Mounts) -> Result<(), Failure> {
     let client = own_client(common).await?;
-    if let Some(id) = end {
+    if let Some(folder) = &args.moved {
+        return Box::pin(move_application(common, &client, folder, &args)).await;
+    }
+    if let Some(id) = args.end {
         return client.end_mount(id).await.map_err(|error| match error {
             MountError::NotFound => {
                 Failure::new(NOT_FOUND, format!("there is no mount {id}; see `gossamer mounts`"))
@@ -60,9 +67,32 @@ pub(super) async fn run(common: &Common, end: Option<SessionId>) -> Result<(), F
     Ok(())
 }
 
+async fn move_application(
+    common: &Common,
+    client: &Client,
+    folder: &str,
+    args: &args::Mounts,
+) -> Result<(), Failure> {
+    let folder = full_entry(&as_folder(folder))?;
+    let planned = Move::plan(client, &folder, args.to.as_deref()).await?;
+    let consequences = planned.consequences();
+    for line in &consequences.lines {
+        inform!(common, "{line}");
+    }
+    if let Some(action) = consequences.question.filter(|_| !args.yes) {
+        question::confirm(&action).await?;
+    }
+    planned.run(client).await?;
+    if common.json {
+        return show::json(&serde_json::json!({ "folder": folder, "machine": planned.destination() }));
+    }
+    inform!(common, "{} has {folder} now, and starts the application", planned.destination());
+    Ok(())
+}
+
 impl Row {
     fn of(state: MountState) -> Self {
-        let MountState { session, by, silent_ms, mut locked } = state;
+        let MountState { session, by, silent_ms, mut locked, .. } = state;
         let session = session.unwrap_or_default();
         let is_standby = session.is_standby();
         let application = session.application.unwrap_or_default();

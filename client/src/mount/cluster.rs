@@ -1,11 +1,12 @@
 //! Requests that need no mount session.
 
-use gossamer_proto::v1::{self, mount_change, outcome, task};
+use gossamer_proto::level;
+use gossamer_proto::v1::{self, Code, Failure, mount_change, outcome, task};
 use gossamer_world::network::BoxFuture;
 
 use super::{MountError, SessionId};
-use crate::Client;
 use crate::retry::RetryBudget;
+use crate::{AskError, Client};
 
 impl Client {
     /// Lists the mounts that may write: those of this key, and those of folders that it may read.
@@ -17,6 +18,22 @@ impl Client {
     /// Ends the session of a mount, which loses its leases and what it has not written yet. Needs its key, or the right to own its folder.
     pub async fn end_mount(&self, id: SessionId) -> Result<(), MountError> {
         self.change_mount(None, mount_change::Kind::End(id.0)).await.map(drop)
+    }
+
+    /// Asks the exclusive mount of a folder to hand it over to a standby, and does not wait for that. Needs the right to own the folder.
+    pub async fn request_handover(&self, folder: &str, successor: SessionId) -> Result<(), AskError> {
+        let request = v1::HandOver { folder: folder.to_owned(), successor: successor.0 };
+        let doing = format!("move the application in {folder}");
+        match self.query::<v1::Configured>(&doing, task::Kind::HandOver(request)).await {
+            // An older leader does not know the task.
+            Err(AskError::Failure { doing, failure })
+                if failure.code() == Code::Invalid && self.level() < level::SUPERVISION =>
+            {
+                let why = format!("this requires {} on every machine", level::program(level::SUPERVISION));
+                Err(AskError::Failure { doing, failure: Failure::new(Code::Refused, why) })
+            }
+            answered => answered.map(drop),
+        }
     }
 
     /// Moves everything in a folder in one step, and returns its new version. `to` has to be empty, and in the same bucket.

@@ -10,6 +10,7 @@ use gossamer_world::clock::Moment;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
 
 use super::locks::FindConflict;
 use super::{Inode, Lease, SessionId};
@@ -43,6 +44,8 @@ pub(super) struct Renewal {
     pub(super) find_conflict: OnceLock<Box<FindConflict>>,
     /// What each renewal says of the program of an exclusive mount.
     pub(super) program: Mutex<Option<v1::ProgramState>>,
+    /// Is cancelled when the session should hand its folder over.
+    pub(super) handover: CancellationToken,
 }
 
 impl Renewal {
@@ -54,6 +57,7 @@ impl Renewal {
             due: Notify::new(),
             find_conflict: OnceLock::new(),
             program: Mutex::default(),
+            handover: CancellationToken::new(),
         }
     }
 
@@ -89,7 +93,10 @@ impl Renewal {
             let has_leases = !self.leases.lock().is_empty();
             pause = if has_leases { RETRY_PAUSE } else { LEASE_INTERVAL };
             match answer.map(|answer| answer.kind) {
-                Ok(outcome::Kind::MountRenewed(v1::MountRenewed { wanted, question })) => {
+                Ok(outcome::Kind::MountRenewed(v1::MountRenewed { wanted, question, hands_over })) => {
+                    if hands_over {
+                        self.handover.cancel();
+                    }
                     lock_answer = question.and_then(|question| self.answer_question(question));
                     if lock_answer.is_some() {
                         self.due.notify_one();

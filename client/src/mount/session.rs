@@ -223,6 +223,11 @@ impl Session {
         self.renewal.program.lock().get_or_insert_default().failing = failing;
     }
 
+    /// Waits until the cluster asks this session to stop its program, and to leave its folder to a standby.
+    pub async fn handover_requested(&self) {
+        self.renewal.handover.cancelled().await;
+    }
+
     /// Its file leases that others have asked for between the last two renewals.
     pub fn wanted(&self) -> watch::Receiver<Vec<Lease>> {
         self.renewal.wanted.subscribe()

@@ -89,6 +89,7 @@ async fn perform(lead: &Lead, claim: &Claim) -> Answer {
             Box::pin(mounts::test_lock(lead, question, claim.by, term)).await
         }
         task::Kind::ReadMounts(_) => Box::pin(mounts::list(lead, claim.by, term)).await,
+        task::Kind::HandOver(request) => Box::pin(mounts::hand_over(lead, request, term)).await,
         task::Kind::ReportSmb(report) => Box::pin(shares::hear(lead, report, term)).await,
         task::Kind::ReadShares(_) => Box::pin(shares::list(lead, claim.by, term)).await,
         task::Kind::Mark(_) => mark(lead, term).await,

@@ -136,6 +136,15 @@ impl Mount {
         }
     }
 
+    /// Waits until the cluster asks an exclusive mount to stop its program, and to leave its folder to a standby.
+    pub async fn handover_requested(&self) {
+        let session = self.fs.state().session.clone();
+        match session {
+            Some(session) => session.handover_requested().await,
+            None => std::future::pending().await,
+        }
+    }
+
     /// Lets changes of the rights of this key, which is that of the client, also apply to cached names.
     pub fn watch_key(&self, name: String) {
         self.fs.state().key_watch = Some(KeyWatch::new(name));

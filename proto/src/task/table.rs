@@ -140,6 +140,7 @@ declare_tasks! {
         ChangeMount(task)        => Operation,   NoGuests,   AfterRestore,  Need::Mount(task);
         RenewMount(_)            => NoOperation, NoGuests,   AfterRestore,  Need::Nothing;
         ReadMounts(_)            => NoOperation, NoGuests,   AfterRestore,  Need::Nothing;
+        HandOver(task)           => NoOperation, NoGuests,   AfterRestore,  Need::Rights(Rights::OWN, &task.folder);
         ReportSmb(_)             => NoOperation, NoGuests,   AfterRestore,  Need::Token;
         ReadShares(_)            => NoOperation, NoGuests,   AfterRestore,  Need::Nothing;
         ChangeKey(task)          => Operation,   NoGuests,   DuringRestore, Need::Key(task);
@@ -249,7 +250,7 @@ mod tests {
 
     /// A task of each kind that the protocol has, with this content if it fits.
     fn make_all(content: &[u8]) -> impl Iterator<Item = Kind> {
-        (1..600).filter_map(|kind| crate::task::decode(&encode_field(kind, content)[..]).ok())
+        (1..700).filter_map(|kind| crate::task::decode(&encode_field(kind, content)[..]).ok())
     }
 
     fn name_all(is_chosen: impl Fn(&Kind) -> bool) -> String {

@@ -15,20 +15,31 @@ use gossamer_mount::{Access, Application, Config, Ending, Mount, MountPoint, Own
 use gossamer_proto::v1::Supervision;
 use gossamer_volumes::{Notes, Supervisor};
 use gossamer_world::World;
+use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::{client_of, full_entry, signals};
 use crate::args::{self, Common};
 use crate::failure::{Failure, REFUSED, USAGE};
 use crate::show::progress::WaitReporter;
-use crate::show::{self, tell};
+use crate::show::{self, inform, tell};
 use crate::whereabouts::{self, ClusterAccess};
 use program::Program;
 
 /// The client never gives up, because that would leave changes in doubt. `--timeout` limits the calls that wait for it.
 const PATIENCE: Duration = Duration::from_secs(365 * 24 * 3600);
+/// How long a mount that has handed its folder over leaves it to the others, before it waits for it again.
+const HANDOVER_PAUSE: Duration = Duration::from_secs(2);
 const EVICTED: &str = "this machine has lost the folder: it was unreachable for too long, or its mount was ended. What was not \
     synced is dropped";
+
+/// Why a mount has stopped without a failure.
+enum Stop {
+    /// It was unmounted or told to end, or its program has ended.
+    Final,
+    /// The cluster has asked it to leave its folder to a standby.
+    Handover,
+}
 
 pub(super) async fn run(common: &Common, args: args::Mount) -> Result<(), Failure> {
     let shutdown = CancellationToken::new();
@@ -38,10 +49,17 @@ pub(super) async fn run(common: &Common, args: args::Mount) -> Result<(), Failur
 /// Serves, and lets the cluster know if a service ends although nobody has asked for that.
 async fn supervise(common: &Common, args: &args::Mount, shutdown: &CancellationToken) -> Result<(), Failure> {
     let attended = supervision::find_attended(args);
-    if let Some(application) = &attended {
-        Notes::default().write(application);
-    }
-    let served = serve(common, args, shutdown).await;
+    let served = loop {
+        if let Some(application) = &attended {
+            Notes::default().write(application);
+        }
+        let served = Box::pin(serve(common, args, shutdown)).await;
+        if !matches!(served, Ok(Stop::Handover)) {
+            break served.map(drop);
+        }
+        inform!(common, "{} was handed over; this machine waits for it again", args.folder);
+        shutdown.run_until_cancelled(sleep(HANDOVER_PAUSE)).await;
+    };
     if supervision::classify(args) != Supervision::Service {
         return served;
     }
@@ -60,11 +78,11 @@ async fn supervise(common: &Common, args: &args::Mount, shutdown: &CancellationT
     served
 }
 
-async fn serve(common: &Common, args: &args::Mount, shutdown: &CancellationToken) -> Result<(), Failure> {
-    let Some(mount) = Box::pin(start(common, args, shutdown)).await? else { return Ok(()) };
+async fn serve(common: &Common, args: &args::Mount, shutdown: &CancellationToken) -> Result<Stop, Failure> {
+    let Some(mount) = Box::pin(start(common, args, shutdown)).await? else { return Ok(Stop::Final) };
     let holder = Holder::start(reach(args)?, mount.lease_check());
     if shutdown.run_until_cancelled(holder.settled()).await.is_none() {
-        return stop(mount, holder).await;
+        return stop(mount, holder).await.and(Ok(Stop::Final));
     }
     notify::ready();
     if common.json {
@@ -80,7 +98,7 @@ async fn serve(common: &Common, args: &args::Mount, shutdown: &CancellationToken
     let ended = tokio::select! {
         biased;
         ending = mount.ended() => match ending {
-            Ending::Unmounted => Ok(()),
+            Ending::Unmounted => Ok(Stop::Final),
             Ending::Evicted => {
                 program.kill();
                 mount.abandon();
@@ -88,9 +106,10 @@ async fn serve(common: &Common, args: &args::Mount, shutdown: &CancellationToken
                 return Err(Failure::new(REFUSED, format!("{}: {EVICTED}", args.folder)));
             }
         },
-        () = shutdown.cancelled() => Ok(()),
-        ended = program.ended() => ended,
-        () = supervision::relay_failing(args, &mount) => Ok(()),
+        () = shutdown.cancelled() => Ok(Stop::Final),
+        ended = program.ended() => ended.and(Ok(Stop::Final)),
+        () = mount.handover_requested(), if !args.program.is_empty() => Ok(Stop::Handover),
+        () = supervision::relay_failing(args, &mount) => Ok(Stop::Final),
         never = mount.follow_rights(std::io::stdin()), if args.within.is_some() => never,
     };
     // The lease is renewed meanwhile, so the containers can have the time that their Compose file gives them.

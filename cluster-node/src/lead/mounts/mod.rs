@@ -1,12 +1,13 @@
 //! Renews mount sessions, and ends those that are silent (ADR 74). [`renewals`] has the times, and [`questions`] asks mounts about their locks.
 //! [`reservations`] looks after the room that they have reserved.
-//! [`applications`] watches the programs of exclusive mounts.
+//! [`applications`] watches the programs of exclusive mounts, and [`handover`] moves them.
 //!
 //! # Invariant
 //! No leader ends a session for its silence within [`MAX_SILENCE`] after a renewal that was confirmed. Fencing does not depend on that: apply
 //! refuses the commands of an ended session, whenever it has ended.
 
 mod applications;
+mod handover;
 mod questions;
 mod renewals;
 mod reservations;
@@ -25,6 +26,7 @@ use super::level::lacks;
 use super::{Lead, shares};
 use crate::steal::answer::{Answer, unavailable};
 use crate::storage::catalogue::hard_links::HardLinks;
+pub(super) use handover::hand_over;
 pub(super) use questions::test_lock;
 use renewals::Mount;
 pub(super) use renewals::Renewals;
@@ -123,6 +125,7 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeMount, term: u64) -> Ans
             if let Err(answer) = hear(lead, own, term).await {
                 return *answer;
             }
+            let is_folder = lease.is_folder();
             // Mounts ask again and again while they wait, which must not fill the log.
             let obstacles = match lead.read(move |catalogue, _| catalogue.lease_obstacles(own, &lease)).await
             {
@@ -130,6 +133,9 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeMount, term: u64) -> Ans
                 Err(error) => return unavailable(error),
             };
             if let Some(obstacle) = contend(lead, obstacles, term).await {
+                return refused(obstacle);
+            }
+            if is_folder && let Some(obstacle) = handover::find_obstacle(lead, own, term) {
                 return refused(obstacle);
             }
         }
@@ -171,9 +177,11 @@ pub(super) async fn renew(lead: &Lead, renewal: v1::RenewMount, by: u64, term: u
         Ok(at) if at.term != term => unavailable("this node no longer leads"),
         Ok(_) if exists(lead, session, by) => {
             lead.renewals.with(term, session, |mount| mount.program = applications::limit(program));
+            let hands_over = handover::is_due(lead, session, term);
             let renewed = lead.renewals.with(term, session, |mount| v1::MountRenewed {
                 wanted: mount.take_wanted(),
                 question: mount.questions.exchange(answer),
+                hands_over,
             });
             Answer::Done(outcome::Kind::MountRenewed(renewed.unwrap_or_default()))
         }
@@ -204,12 +212,15 @@ pub(super) async fn list(lead: &Lead, by: u64, term: u64) -> Answer {
             {
                 continue;
             }
-            let silent_ms = silence.as_millis() as u64;
-            let by = clients.name(session.by).to_owned();
-            mounts.insert(
-                session.id,
-                v1::MountState { session: Some(session.clone()), by, silent_ms, locked: Vec::new() },
-            );
+            let state = v1::MountState {
+                session: Some(session.clone()),
+                by: clients.name(session.by).to_owned(),
+                silent_ms: silence.as_millis() as u64,
+                locked: Vec::new(),
+                has_program: handover::has_program(lead, session, term),
+                is_successor: handover::is_successor(lead, session, term),
+            };
+            mounts.insert(session.id, state);
         }
     }
     for held in leases.into_iter().take(MAX_LISTED_LEASES) {

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use gossamer_proto::mount::MAX_SILENCE;
 use gossamer_proto::v1::{MountLease, ProgramState};
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -32,6 +33,8 @@ pub(super) struct Mount {
     pub(super) questions: Questions,
     /// What its last renewal has said.
     pub(super) program: ProgramState,
+    /// Whether it was chosen to get its folder next. That lapses when it falls silent.
+    pub(super) is_chosen: bool,
 }
 
 impl Renewals {
@@ -47,6 +50,7 @@ impl Renewals {
             wanted: BTreeMap::new(),
             questions: Questions::default(),
             program: ProgramState::default(),
+            is_chosen: false,
         };
         (known.number == term).then(|| change(known.mounts.entry(session).or_insert_with(new)))
     }
@@ -64,6 +68,7 @@ impl Mount {
 
     /// Ends the silence. Returns false if it is too late for that.
     pub(super) fn hear(&mut self) -> bool {
+        self.is_chosen &= self.silence() < MAX_SILENCE;
         self.heard = Instant::now();
         !self.is_condemned
     }

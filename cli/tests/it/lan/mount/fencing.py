@@ -124,6 +124,31 @@ def takeover() -> None:
     assert all(Path(f"b/app/{number}").read_text() == str(number) for number in range(50))
 
 
+def handover() -> None:
+    """The program stops in good order, the chosen standby gets its last write, and the former machine waits again."""
+    Path("relay").write_text("""trap 'trap "" TERM; echo stopped $1 >>$1/log; exit' TERM; echo started $1 >>$1/log; sleep 100 & wait""")
+
+    def sessions(state: str) -> dict[str, str]:
+        mounts = map(json.loads, gossamer("mounts", "--json").splitlines())
+        return {Path(one["mount_point"]).name: one["id"] for one in mounts if one["folder"] == "try/relay/" and one[state]}
+
+    def move(at: str) -> None:
+        wait(lambda: at in sessions("waiting"))
+        gossamer("mounts", "--move", "try/relay/", "--to", sessions("waiting")[at], "--yes")
+        wait(lambda: gossamer("cat", "try/relay/log").endswith(f"started {at}\n".encode()))
+
+    running = [mount("try/relay/", "r1", "--exclusive", "--", "sh", "relay", "r1")]
+    running += [start("try/relay/", at, "--exclusive", "--", "sh", "relay", at) for at in ("r2", "r3")]
+    wait(lambda: len(sessions("waiting")) == 2 and Path("r1/log").exists())
+    assert b"several standbys" in gossamer("mounts", "--move", "try/relay", "--yes", code=2)
+    move("r3")
+    move("r1")
+    assert gossamer("cat", "try/relay/log") == b"started r1\nstopped r1\nstarted r3\nstopped r3\nstarted r1\n"
+    for process in reversed(running):
+        process.terminate()
+        assert process.wait(30) == 0
+
+
 def started_in_the_mount_point() -> None:
     os.mkdir("here")
     with chdir("here"):
@@ -166,3 +191,4 @@ started_in_the_mount_point()
 locks()
 questions()
 takeover()
+handover()
