@@ -94,6 +94,9 @@ pub(crate) struct Share {
     /// Stop sharing; the files stay in the store
     #[arg(long)]
     pub(crate) remove: bool,
+    /// With --remove: do not ask, even if people are connected
+    #[arg(short, long, requires = "remove")]
+    pub(crate) yes: bool,
     /// List the shares of the cluster
     #[arg(long, conflicts_with_all = ["folder", "user", "name", "read_only", "time_machine", "dry_run", "remove"])]
     pub(crate) list: bool,

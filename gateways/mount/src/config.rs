@@ -6,8 +6,8 @@ use gossamer_client::Client;
 use gossamer_client::mount::{MountError, SessionId, Volume};
 use gossamer_proto::v1::Application;
 
+use crate::Error;
 use crate::memory::Memory;
-use crate::{Error, run};
 
 /// The options of a mount.
 #[derive(Clone, Debug)]
@@ -78,18 +78,6 @@ impl Config {
     /// Fails unless the cluster lets this client read the folder.
     pub async fn check(&self, client: &Client) -> Result<(), Error> {
         self.open(client).await.map(drop)
-    }
-
-    /// Makes the folder if it is missing, as the start of this mount would.
-    pub async fn provide_folder(&self, client: &Client) -> Result<(), Error> {
-        let volume = self.open(client).await?;
-        if self.access == Access::ReadOnly {
-            return run::prepare_folder(&volume, self, None).await;
-        }
-        let session = volume.begin(&self.machine, "").await?;
-        let prepared = Box::pin(run::prepare_folder(&volume, self, Some(&session))).await;
-        run::end(&session).await;
-        prepared
     }
 
     pub(crate) fn memory(&self) -> Memory {

@@ -203,11 +203,7 @@ pub(crate) async fn end(session: &Session) {
     }
 }
 
-pub(crate) async fn prepare_folder(
-    volume: &Volume,
-    config: &Config,
-    session: Option<&Session>,
-) -> Result<(), Error> {
+async fn prepare_folder(volume: &Volume, config: &Config, session: Option<&Session>) -> Result<(), Error> {
     let Some((bucket, _)) = config.folder.split_once('/') else { return Ok(()) };
     let (client, folder) = (volume.client(), &config.folder);
     if session.is_some()

@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
+use gossamer_actions::folder::Made;
+use gossamer_actions::shares::{Addition, Removal};
 use gossamer_actions::smb_setup::Address;
 use gossamer_actions::text::name::shown;
 use gossamer_client::Client;
-use gossamer_client::share::{ClusterShares, SharesError};
+use gossamer_client::share::ClusterShares;
 use gossamer_proto::health::{About, Health};
 use gossamer_proto::share::{Share, ShareError};
 use gossamer_proto::v1::{Description, SmbMachine, SmbState};
@@ -14,8 +16,9 @@ use serde::Serialize;
 
 use crate::args::{self, Common};
 use crate::command::{client_of, mount, own_client};
-use crate::failure::{Failure, NOT_FOUND, REFUSED, USAGE};
+use crate::failure::{Failure, REFUSED, USAGE};
 use crate::former_options::refuse_loss;
+use crate::question;
 use crate::show::{self, inform, table, tell};
 use crate::whereabouts::{self, ClusterAccess};
 
@@ -59,30 +62,30 @@ pub(super) async fn change(
         return Err(Failure::new(REFUSED, "the shares of all machines require a cluster with a token"));
     }
     let client = client_of(common, queues, trust)?;
-    // The cluster refuses this to whoever may not change settings, before a folder is created.
-    client.settings().await?;
-    let before = client.shares().await?.shares;
-    let other = before.get(&share.name).filter(|other| other.folder != share.folder);
-    match (other, args.remove) {
-        (Some(other), true) => Err(Failure::new(
-            NOT_FOUND,
-            format!("the share {name} is of {}, not of {folder}", shown(other.folder.as_str())),
-        )),
-        (None, true) => Ok(client.remove_share(&share.name).await?),
-        (Some(other), false) => {
-            Err(SharesError::Taken { name: other.name.clone(), folder: other.folder.clone() }.into())
-        }
-        (None, false) => {
-            if let Some(former) = before.get(&share.name).filter(|_| !args.reset_options) {
-                require_former_options(former, &share)?;
-            }
-            let mount =
-                args::Mount { folder: folder.to_owned(), read_only: args.read_only, ..Default::default() };
-            Box::pin(mount::config(common, &mount).await?.provide_folder(&client)).await?;
-            client.add_share(share.clone()).await?;
-            Box::pin(tell_result(common, &client, &share)).await
-        }
+    if args.remove {
+        return Box::pin(remove(common, &client, &share, args)).await;
     }
+    let addition = Box::pin(Addition::plan(&client, share.clone())).await?;
+    if let Some(former) = addition.former().filter(|_| !args.reset_options) {
+        require_former_options(former, &share)?;
+    }
+    if Box::pin(addition.run(&client)).await? == Made::New {
+        inform!(common, "{} did not exist, and starts empty", share.folder);
+    }
+    Box::pin(tell_result(common, &client, &share)).await
+}
+
+/// Scripts have always removed shares without `--yes`, so only a terminal is asked.
+async fn remove(common: &Common, client: &Client, share: &Share, args: &args::Share) -> Result<(), Failure> {
+    let removal = Removal::plan(client, &share.name, &share.folder).await?;
+    let consequences = removal.consequences();
+    for line in &consequences.lines {
+        inform!(common, "{line}");
+    }
+    if let Some(action) = consequences.question.filter(|_| !args.yes && question::can_be_asked()) {
+        question::confirm(&action).await?;
+    }
+    Ok(removal.run(client).await?)
 }
 
 fn require_former_options(former: &Share, new: &Share) -> Result<(), Failure> {

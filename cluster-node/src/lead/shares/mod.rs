@@ -99,7 +99,10 @@ pub(super) async fn list(lead: &Lead, by: u64, term: u64) -> Answer {
         v1::ShareList { shares: text, state: state.map(|state| add_closed_shares(lead, state)) }
     } else if Administrators(&access.clients).check(by).is_ok() {
         // A change of the shares names the exact text that it replaces.
-        v1::ShareList { shares: text, state: state.map(v1::SmbState::without_persons) }
+        v1::ShareList {
+            shares: text,
+            state: state.map(|state| add_closed_shares(lead, state.without_persons())),
+        }
     } else {
         let mut shares: Shares = text.parse().unwrap_or_default();
         let clients = &access.clients;

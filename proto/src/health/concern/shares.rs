@@ -13,6 +13,17 @@ use crate::v1::{
 const INSTALL: &str = "`sudo gossamer up --service --smb`";
 const LOG: &str = "`journalctl -u gossamer-smb`";
 
+impl SmbState {
+    /// Why no machine can serve shares, and what to do about that. `None` if one can.
+    pub fn explain_obstacle(&self) -> Option<String> {
+        match &self.machines[..] {
+            [] => Some(format!("no machine runs the SMB service: run {INSTALL} on each")),
+            machines if machines.iter().any(SmbMachine::is_ready) => None,
+            [first, ..] => Some(describe_obstacle(first)),
+        }
+    }
+}
+
 /// The most urgent first.
 pub(super) fn all(smb: &SmbState, state: &ClusterState<'_>) -> Vec<Concern> {
     let mut concerns = Vec::from_iter(unserved(smb));
@@ -27,12 +38,10 @@ pub(super) fn all(smb: &SmbState, state: &ClusterState<'_>) -> Vec<Concern> {
 }
 
 fn unserved(smb: &SmbState) -> Option<Concern> {
-    let next = match &smb.machines[..] {
-        _ if smb.server != 0 => return None,
-        [] => format!("no machine runs the SMB service: run {INSTALL} on each"),
-        machines if machines.iter().any(SmbMachine::is_ready) => "a machine is about to take over".to_owned(),
-        machines => describe_obstacle(&machines[0]),
-    };
+    if smb.server != 0 {
+        return None;
+    }
+    let next = smb.explain_obstacle().unwrap_or_else(|| "a machine is about to take over".to_owned());
     Some(Concern::problem(About::Smb, "no machine serves the shares", next).at_stage("shares", 0))
 }
 
