@@ -1,60 +1,59 @@
 /** The applications: folders that one machine has mounted exclusively, and for which others wait. */
 
-import { ask } from './api.js';
+import { actionButton } from './button.js';
+import { confirmAndSend } from './confirm.js';
 import { el } from './elements.js';
+import { LiveSection } from './live.js';
+import { drawTable } from './table.js';
 
 /** Pause between two requests, in ms. */
 const EVERY_MS = 2000;
 
-/** After this silence, in ms, a machine has given up name and addresses. */
-const SILENT_MS = 3000;
-
 /**
- * @typedef {{ folder: string, name: string | null, addresses: string[], machine: string | null, silent_ms: number | null, waiting: string[] }} Application
+ * @typedef {{id: string, machine: string, is_reachable: boolean, has_program: boolean, is_successor: boolean}} Instance
+ * @typedef {{folder: string, name: ?string, addresses: string[], holder: ?Instance, standbys: Instance[]}} Application
  */
 
-/**
- * Keeps the element up to date, and hidden while there are no applications.
- * @param {HTMLElement} into
- * @returns {() => void} stops that
- */
-export function followApplications(into) {
-  const stopped = new AbortController();
-  let timer = 0;
-  const look = async () => {
-    try {
-      fill(into, await ask('GET', '/api/applications', undefined, { signal: stopped.signal }));
-      into.classList.remove('stale');
-    } catch {
-      // The health above says what is wrong.
-      into.classList.add('stale');
-    }
-    if (!stopped.signal.aborted) timer = setTimeout(look, EVERY_MS);
-  };
-  look();
-  return () => {
-    stopped.abort();
-    clearTimeout(timer);
-  };
-}
-
-/**
- * @param {HTMLElement} into
- * @param {Application[]} applications
- */
-function fill(into, applications) {
-  const heads = ['Folder', 'Found at', 'Runs on', 'Waiting'].map((head) => el('th', { scope: 'col' }, head));
-  const table = el('div.wide', { tabindex: '0', role: 'region', 'aria-label': 'Table of applications' },
-    el('table', {}, el('thead', {}, el('tr', {}, heads)), el('tbody', {}, applications.map(row))));
-  into.hidden = !applications.length;
-  // Redrawing would end a selection.
-  if (into.lastChild?.isEqualNode(table)) return;
-  into.replaceChildren(el('h2', {}, 'Applications'), table);
+/** @returns {LiveSection} */
+export function followApplications() {
+  /** @param {Application[]} items */
+  const draw = (items) => drawTable({
+    label: 'Applications',
+    headings: ['Folder', 'Found at', 'Runs on', 'Waiting', ''],
+    items,
+    cells: (application) => [...describe(application), moveButtons(application, () => section.refresh())],
+    empty: 'There are none. An application is a program that keeps its data in the cluster, and moves on when its machine fails.',
+  });
+  /** @type {LiveSection} */
+  const section = new LiveSection('/api/applications', draw, { everyMs: EVERY_MS });
+  return section;
 }
 
 /** @param {Application} application */
-function row({ folder, name, addresses, machine, silent_ms: silence, waiting }) {
-  const place = machine === null ? 'no machine' : `${machine}${silence !== null && silence >= SILENT_MS ? ', which is unreachable' : ''}`;
-  const cells = [[name, ...addresses].filter(Boolean).join(', '), place, waiting.join(', ') || 'no machine'];
-  return el('tr', {}, el('th', { scope: 'row' }, folder), cells.map((text) => el('td', {}, text)));
+function describe(application) {
+  const { folder, name, addresses, standbys } = application;
+  const waiting = standbys.map(({ machine }) => machine).join(', ');
+  return [folder, [name, ...addresses].filter(Boolean).join(', '), describePlace(application), waiting || 'No machine'];
+}
+
+/** @param {Application} application */
+function describePlace({ holder, standbys }) {
+  const successor = standbys.find((standby) => standby.is_successor);
+  if (successor) return `Moving to ${successor.machine} …`;
+  if (holder === null) return 'No machine';
+  return holder.is_reachable ? holder.machine : `${holder.machine}, which is unreachable`;
+}
+
+/**
+ * @param {Application} application
+ * @param {() => unknown} refresh
+ */
+function moveButtons({ folder, holder, standbys }, refresh) {
+  if (!holder?.has_program || standbys.some((standby) => standby.is_successor)) return null;
+  const ready = standbys.filter((standby) => standby.is_reachable && standby.has_program);
+  return el('div.buttons', {}, ready.map(({ id, machine }) => {
+    const title = `Move ${folder} to ${machine}`;
+    const move = () => confirmAndSend({ title, button: 'Move it', method: 'POST', path: '/api/applications', body: { folder, to: id } });
+    return actionButton(`Move to ${machine}`, () => move().finally(refresh), { name: title });
+  }));
 }
