@@ -24,6 +24,8 @@ pub struct KeyInfo {
     pub grants: Vec<(String, Rights)>,
     /// When it expires, as Unix time in milliseconds.
     pub until_ms: Option<u64>,
+    /// When it was made, if that is known.
+    pub created_ms: Option<u64>,
     /// The id with which programs sign in, if the key has one.
     pub id: Option<String>,
     /// The scopes among `grants` in which a [link](crate::link) allows nothing, because its file or folder has left that name.
@@ -64,6 +66,7 @@ impl KeyInfo {
             name,
             grants: grants.into_iter().filter_map(known).collect(),
             until_ms: Some(until_ms).filter(|until| *until > 0),
+            created_ms: Some(key.created_ms).filter(|created| *created > 0),
             id: Some(id).filter(|id| !id.is_empty()),
             asleep,
             gone,

@@ -114,6 +114,8 @@ pub(super) async fn change(lead: &Lead, task: v1::ChangeKey, term: u64) -> Answe
         add.used_day = 0;
         add.binding = None;
         add.claim.clear();
+        let now_ms = lead.agreed_ms().unwrap_or_else(|| lead.node.world.clock.unix_ms());
+        add.created_ms = if lead.node.catalogue.level() >= level::KEY_CREATION_TIMES { now_ms } else { 0 };
         let Some(access) = lead.node.catalogue.access() else { return unavailable("no catalogue here yet") };
         let inherited = access.clients.keys.get(&operation.by).map_or(0, |maker| maker.record.until_ms);
         add.until_ms = [add.until_ms, inherited].into_iter().filter(|ms| *ms > 0).min().unwrap_or(0);

@@ -1,10 +1,12 @@
 /** Links with which somebody without a key opens a file or folder, or uploads into a folder, until a date. */
 
 import { ask as request } from './api.js';
+import { actionButton } from './button.js';
 import { ask, field, open } from './dialog.js';
 import { copyable, el } from './elements.js';
-import { bytes, counted, last, moment } from './format.js';
+import { bytes, counted, last, moment, second } from './format.js';
 import { homeAddress } from './health.js';
+import { LiveSection } from './live.js';
 import { qrCode } from './qr.js';
 import { may, mayAnywhere, session } from './session.js';
 
@@ -13,6 +15,9 @@ const DAY_MS = 86_400_000;
 const SPANS = [[1, 'a day'], [7, 'a week'], [30, 'a month'], [365, 'a year']];
 
 const GIB = 2 ** 30;
+
+/** Pause between two requests for the list, in ms. The cluster reads all keys for it. */
+const EVERY_MS = 15_000;
 
 /**
  * Whether the user can make a link to a file or folder. A person has to read and write there, and any other key to own it.
@@ -50,50 +55,78 @@ export function linkTo(name) {
     title: `Link to ${last(name)}`, button: 'Make the link',
     content: [meaning, isFolder && field('Guests may', purpose), limit, field('It works for', days),
       field('Password', password, 'Optional, and at least 8 characters. Send the password separately.')],
-    act: async (form, dialog) => {
+    act: async (_form, dialog) => {
       const until = Date.now() + Number(days.value) * DAY_MS;
       const upload = limit.hidden ? null : { bytes: Math.round(Number(size.value) * GIB), files: Number(files.value) };
-      const { url, qr } = await request('POST', '/api/links', { name, until_ms: until, base: homeAddress(), password: password.value || null, upload });
-      const result = copyable(homeAddress() + url, 'Link');
-      form.replaceWith(el('div', {}, el('p', { role: 'status' }, `Send this to whoever needs it. It works until ${moment(until)}.`), result,
-        qr && qrCode(qr, 'The link as a QR code'),
-        el('p.soft', {}, 'To revoke it earlier, choose “Links” above the files.')));
-      result.querySelector('input').focus();
-      dialog.querySelector('h2').textContent = 'The link is ready';
-      return 'stay';
+      const terms = { name, until_ms: until, password: password.value || null, upload };
+      const made = await request('POST', '/api/links', { ...terms, base: homeAddress() });
+      dialog.close();
+      showLink(made, until);
     },
   });
 }
 
 /**
- * Where a link leads, and on which terms.
+ * @param {{url: string, qr: any, until_ms: number}} link
+ * @param {number} wanted the end that was asked for
+ */
+function showLink({ url, qr, until_ms: until }, wanted) {
+  const address = copyable(homeAddress() + url, 'Link');
+  open('The link is ready', el('div', {},
+    el('p', {}, `Send this to whoever needs it. It works until ${moment(until)}${until < wanted ? ', when your own access ends' : ''}.`),
+    address,
+    el('p', {}, 'Copy it now: the address is shown only once.'),
+    qr && qrCode(qr, 'The link as a QR code'),
+    el('p.soft', {}, 'To end it earlier, choose “Links” above the files.')), { secret: true });
+  address.querySelector('input').focus();
+}
+
+/**
+ * Where a link leads, and on which terms. Its key is the beginning of the secret part of its address.
  * @param {Record<string, any>} link as `/api/links` lists it
  * @returns {HTMLElement}
  */
-export function describeLink({ name, until_ms: until, asleep, gone, suspended, has_password: hasPassword, maker, limit, used }) {
+export function describeLink(link) {
+  const { key, name, created_ms: created, until_ms: until, asleep, gone, suspended, maker, limit, used } = link;
+  const terms = [name, !limit && 'for reading', until && `until ${moment(until)}`, link.has_password && 'with a password'];
+  const origin = [created && `on ${second(created)}`, maker && `by ${maker}`].filter(Boolean).join(' ');
   return el('div', {}, el('b', {}, last(name)),
-    el('p.soft', {}, [name, until && `until ${moment(until)}`, hasPassword && 'with a password', maker && `by ${maker}`].filter(Boolean).join(' · ')),
+    el('p.soft', {}, terms.filter(Boolean).join(' · ')),
     limit && el('p.soft', {}, `For uploads: ${bytes(used.bytes)} of ${bytes(limit.bytes)}, ${used.files} of ${counted(limit.files, 'file')}.`),
+    el('p.soft', {}, origin && `Made ${origin}. `, 'Its address contains ', el('code', {}, key), '.'),
     suspended && el('p.soft', {}, `Suspended: ${maker} no longer has the rights for this.`),
     asleep && el('p.soft', {}, 'Asleep: its file was deleted or moved. It works again if that file comes back.'),
     gone && el('p.soft', {}, name.endsWith('/') ? 'This folder is gone. The link will open the next one of this name.' : 'This file is gone.'));
 }
 
 /** Shows the links that have not ended. */
-export async function links() {
-  const list = el('ul.lines', {}, el('li', {}, 'Reading …'));
-  const error = el('p.error', { role: 'alert' });
-  const dialog = open('Links to files', [list, error]);
-  const draw = async () => {
-    const all = await request('GET', '/api/links');
-    list.replaceChildren(...all.length ? all.map(line) : [el('li', {}, 'There are none. “Get a link” in the menu of a file or folder makes one.')]);
+export function links() {
+  const ended = async () => {
+    await list.refresh();
+    dialog.querySelector('button').focus();
   };
   const line = (link) => el('li', {}, describeLink(link),
-    el('button', { type: 'button', 'aria-label': `End the link to ${last(link.name)}`, onclick: () => attempt(async () => {
+    actionButton('End', async () => (await askToEnd(link)) && ended(), { name: `End the link to ${last(link.name)}, ${link.key}` }));
+  const none = 'There are none. “Get a link” in the menu of a file or folder makes one.';
+  const draw = (all) => el('ul.lines', {}, all.length ? all.map(line) : el('li', {}, none));
+  const list = new LiveSection('/api/links', draw, { everyMs: EVERY_MS });
+  const dialog = open('Links to files', list.element, { closed: () => list.stop() });
+}
+
+/**
+ * @param {Record<string, any>} link
+ * @returns {Promise<boolean>} whether the user has agreed
+ */
+async function askToEnd(link) {
+  let isAgreed = false;
+  const { dialog } = ask({
+    title: 'End this link?', button: 'End the link', danger: true,
+    content: [describeLink(link), el('p', {}, 'Its address stops working for good. The files stay.')],
+    act: async () => {
+      isAgreed = true;
       await request('DELETE', `/api/links/${encodeURIComponent(link.key)}`);
-      await draw();
-      dialog.querySelector('button').focus();
-    }) }, 'End'));
-  const attempt = (work) => work().then(() => { error.textContent = ''; }, (problem) => { error.textContent = problem.message; });
-  await attempt(draw);
+    },
+  });
+  await new Promise((resolve) => dialog.addEventListener('close', resolve));
+  return isAgreed;
 }

@@ -139,6 +139,8 @@ pub const LAST_USE: u32 = 5;
 
 /// The first level at which the record of a moved file has its former name (ADR 159).
 pub const FORMER_NAMES: u32 = 5;
+/// The first level at which a key has the time when it was made.
+pub const KEY_CREATION_TIMES: u32 = 5;
 
 /// The first level at which people sign in at a [provider](crate::provider).
 pub const PROVIDER: u32 = 5;

@@ -264,6 +264,8 @@ pub const LEVELS: &[Level] = &[
             ("Suspend", &[1, 2, 3]),
             // Former names.
             ("FileRecord", &[630]),
+            // When keys were made.
+            ("AddKey", &[670]),
             // Far replicas.
             ("Admit", &[420, 421]),
             ("FarState", &[1, 2]),

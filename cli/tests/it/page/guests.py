@@ -30,7 +30,7 @@ def make_link(page, fields):
     fields()
     page.get_by_role("button", name="Make the link").click()
     link = page.get_by_label("Link", exact=True).input_value()
-    page.keyboard.press("Escape")
+    page.get_by_role("dialog", name="The link is ready").get_by_role("button", name="Close").click()
     return link
 
 

@@ -15,6 +15,8 @@ pub struct ListedLink {
     pub name: String,
     /// When it ends, as Unix time in milliseconds.
     pub until_ms: Option<u64>,
+    /// When it was made, if that is known.
+    pub created_ms: Option<u64>,
     /// Its file or folder has left that name.
     pub asleep: bool,
     /// Nothing has that name, but the link opens whatever gets it.
@@ -41,6 +43,7 @@ impl ListedLink {
             key: key.name.clone(),
             name: name.clone(),
             until_ms: key.until_ms,
+            created_ms: key.created_ms,
             asleep: key.asleep.contains(name),
             gone: key.gone.contains(name),
             suspended: terms.is_suspended || key.withheld.contains(name),

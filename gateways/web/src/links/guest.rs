@@ -4,13 +4,14 @@ use gossamer_client::KeyInfo;
 use gossamer_client::link::{Link, OpenLink};
 use gossamer_client::logins::PasswordHash;
 use gossamer_proto::identity::token::Token;
+use gossamer_proto::name::is_folder;
 use gossamer_proto::serving::sent::Sent;
 use gossamer_proto::transport::channel::Body;
 use hyper::header::{HeaderValue, LOCATION};
 use hyper::{Response, StatusCode};
 
 use super::inbox::Inbox;
-use super::password::Gate;
+use super::password::{Destination, Gate};
 use super::reading;
 use crate::answer::status;
 use crate::page::Page;
@@ -36,8 +37,8 @@ pub(crate) async fn follow(page: &Page, call: &Call, body: Sent) -> Result<Respo
     };
     let guest = Guest::admit(page, &token, &link).await?;
     if let Some(password) = &guest.password {
-        let gate = Gate::new(page, call, &token, &link)?;
-        if !gate.is_passed() {
+        let gate = Gate::new(page, call, &token, &link, guest.find_destination(&link))?;
+        if !gate.is_passed() || gate.is_form_sent() {
             return gate.ask(password, body).await;
         }
     }
@@ -64,6 +65,15 @@ impl Guest {
         let is_own =
             |key: &KeyInfo| key.name == link.key_name && !key.grants.is_empty() && key.link.is_none();
         Ok(Guest { session, info: keys.into_iter().find(is_own).ok_or_else(ended)?, password: None })
+    }
+
+    /// The address of a link with a password has no name until the guest has followed it.
+    fn find_destination(&self, link: &Link) -> Destination {
+        let is_file = match link.name.as_str() {
+            "" => self.info.grants.iter().all(|(scope, _)| !is_folder(scope)),
+            name => !is_folder(name),
+        };
+        if is_file { Destination::File } else { Destination::Folder }
     }
 }
 

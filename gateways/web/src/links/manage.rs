@@ -38,6 +38,8 @@ struct WantedLimit {
 struct NewLinkResponse {
     url: String,
     key: String,
+    /// When it ends, which is no later than the key that has made it.
+    until_ms: Option<u64>,
     /// `None` if the link is too long for a code.
     qr: Option<Qr>,
 }
@@ -71,8 +73,11 @@ impl Page {
         let (link, key) =
             Box::pin(request.make(&session.client, session.key.as_ref().unwrap_or(&token))).await?;
         self.clients.until_known(&key).await;
+        // The address is shown only once, so a failure must not withhold it.
+        let stored = Box::pin(session.client.find_holder(&link.key_name)).await.ok().flatten();
+        let until_ms = stored.map_or(until_ms, |key| key.until_ms);
         let qr = base.and_then(|base| Qr::of(&(base + &link.path())).ok());
-        Ok(json(&NewLinkResponse { url: link.path(), key: link.key_name, qr }))
+        Ok(json(&NewLinkResponse { url: link.path(), key: link.key_name, until_ms, qr }))
     }
 
     /// `GET /api/links`.

@@ -8,9 +8,10 @@ use gossamer_client::link::Link;
 use gossamer_client::logins::PasswordHash;
 use gossamer_proto::identity::seal::Purpose;
 use gossamer_proto::identity::token::Token;
+use gossamer_proto::serving::http::set_header;
 use gossamer_proto::serving::sent::Sent;
 use gossamer_proto::transport::channel::Body;
-use hyper::header::{ACCEPT, HeaderValue, SET_COOKIE};
+use hyper::header::{ACCEPT, HeaderValue, REFRESH, SET_COOKIE};
 use hyper::{Method, Response, StatusCode};
 
 use super::guest::{incomplete, redirect};
@@ -25,6 +26,14 @@ use crate::route::Call;
 /// How long a browser remembers that the password was given.
 const PASS_LIFETIME_MS: u64 = 12 * 3600 * 1000;
 
+/// What an address opens once the password is given.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Destination {
+    /// A browser may download it, and then goes on showing the former page.
+    File,
+    Folder,
+}
+
 /// Stands between a request and a link with a password.
 pub(super) struct Gate<'a> {
     page: &'a Page,
@@ -33,6 +42,7 @@ pub(super) struct Gate<'a> {
     key_name: &'a str,
     /// `share/KEY.SECRET/`.
     place: String,
+    destination: Destination,
 }
 
 impl<'a> Gate<'a> {
@@ -42,10 +52,11 @@ impl<'a> Gate<'a> {
         call: &'a Call,
         token: &'a Token,
         link: &'a Link,
+        destination: Destination,
     ) -> Result<Self, Refusal> {
         page.check_private(call.peer)?;
         let place = link.path().split_inclusive('/').skip(1).take(2).collect();
-        Ok(Gate { page, call, token, key_name: &link.key_name, place })
+        Ok(Gate { page, call, token, key_name: &link.key_name, place, destination })
     }
 
     /// Whether this browser has given the password.
@@ -57,12 +68,21 @@ impl<'a> Gate<'a> {
             .is_ok_and(|place| place == self.place)
     }
 
+    /// Whether the request comes from the form.
+    pub(super) fn is_form_sent(&self) -> bool {
+        self.call.parts.method == Method::POST && !self.call.query("unlock").is_empty()
+    }
+
     /// Shows the form, or checks the password that it has sent.
     pub(super) async fn ask(&self, stored: &PasswordHash, body: Sent) -> Result<Response<Body>, Refusal> {
-        if self.call.parts.method != Method::POST || self.call.query("unlock").is_empty() {
+        if !self.is_form_sent() {
             return self.refuse(Refusal::new(RefusalKind::SignedOut, "This link needs a password."));
         }
         let typed = read_field(body, "password").await?;
+        // The password was given in another tab. The cookie is not renewed without a check.
+        if self.is_passed() {
+            return self.lead_on();
+        }
         let from = self.call.peer.addr.ip().to_canonical();
         match self.page.passwords.verify_link(from, self.key_name, stored.clone(), typed).await {
             Ok(true) => self.pass(),
@@ -86,16 +106,35 @@ impl<'a> Gate<'a> {
             format!("{name}={sealed}; Path={path}; Max-Age={kept_s}; HttpOnly; SameSite=Lax{secure}");
         let mut cookie = HeaderValue::from_bytes(cookie.as_bytes()).map_err(|_| incomplete())?;
         cookie.set_sensitive(true);
-        let last = self.call.parts.uri.path().rsplit('/').next().unwrap_or_default();
-        let mut response = redirect(&format!("./{last}"))?;
-        *response.status_mut() = StatusCode::SEE_OTHER;
+        let mut response = self.lead_on()?;
         response.headers_mut().insert(SET_COOKIE, cookie);
         Ok(response)
     }
 
+    /// Redirects to the address that was asked for. Before a file, a browser gets a page that takes the place of the form.
+    fn lead_on(&self) -> Result<Response<Body>, Refusal> {
+        let address = format!("./{}", self.call.parts.uri.path().rsplit('/').next().unwrap_or_default());
+        if self.destination == Destination::File && self.is_from_browser() {
+            let link = format!(
+                r#"<p>The file is opened or downloaded now. If nothing happens, <a href="{}">get it here</a>.</p>"#,
+                Escaped(&address)
+            );
+            let mut response = html::page("The link is unlocked", link);
+            set_header(response.headers_mut(), REFRESH, &format!("0; url={address}"));
+            return Ok(response);
+        }
+        let mut response = redirect(&address)?;
+        *response.status_mut() = StatusCode::SEE_OTHER;
+        Ok(response)
+    }
+
+    fn is_from_browser(&self) -> bool {
+        text(&self.call.parts.headers, ACCEPT).is_some_and(|types| types.starts_with("text/html"))
+    }
+
     /// A browser gets the form with the refusal, and a program only the refusal.
     fn refuse(&self, refusal: Refusal) -> Result<Response<Body>, Refusal> {
-        if !text(&self.call.parts.headers, ACCEPT).is_some_and(|types| types.starts_with("text/html")) {
+        if !self.is_from_browser() {
             return Err(refusal);
         }
         let problem = if self.call.is_read() { String::new() } else { refusal.to_string() };

@@ -101,6 +101,8 @@ async fn passwords() {
     assert_eq!(elsewhere.get(&format!("{url}photos/rome/a.jpg")).await.body, "private");
     assert_eq!(elsewhere.get(&format!("{url}photos/beside")).await.status, 404);
     assert_eq!(elsewhere.get(&other).await.status, 401);
+    let second_tab = elsewhere.send("POST", &format!("{url}?unlock=1"), "password=").await;
+    assert_eq!((second_tab.status, second_tab.header("set-cookie")), (303, ""));
 
     for _ in 0..4 {
         assert_eq!(unlock(&mut guest, &other, "wrong password").await.status, 401);
@@ -108,6 +110,22 @@ async fn passwords() {
     assert_eq!(unlock(&mut guest, &url, PASSWORD).await.status, 429);
     cluster.pass_hours(13);
     assert_eq!(elsewhere.get(&url).await.status, 401);
+}
+
+/// A link tells when it was made, and when it really ends.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_link_ends_with_its_maker() {
+    let cluster = Cluster::start().await;
+    sign_in_owner(&cluster, &["photos/a.jpg"]).await;
+    let (now_ms, day_ms) = (World::real().clock.unix_ms(), 86_400_000);
+    let key = cluster.token.of_secret("brief", "0123456789abcdef0123456789abcdef").unwrap();
+    let grants = [("photos/".to_owned(), Rights::OWN)];
+    cluster.client.add_key(&key, &grants, Some(now_ms + day_ms)).await.unwrap();
+    let maker = Browser::signed_in(cluster.pages[0], &key.to_string()).await;
+    let request = json!({ "name": "photos/", "until_ms": now_ms + 30 * day_ms }).to_string();
+    assert_eq!(maker.send("POST", "/api/links", request).await.json()["until_ms"], now_ms + day_ms);
+    let created_ms = maker.get("/api/links").await.json()[0]["created_ms"].as_u64().unwrap();
+    assert!(created_ms.abs_diff(now_ms) < day_ms);
 }
 
 /// Files of any size arrive whole and replace nothing, also when guests at two machines choose one name. No answer tells of the folder.

@@ -74,6 +74,7 @@ pub(super) fn add(
         link: add.link.as_deref().map(|terms| Box::new(copy_terms(terms, context.by))),
         maker,
         memberships: Groups::describe_memberships(groups),
+        created_ms: add.created_ms,
         ..v1::AddKey::default()
     };
     let link = record.link.as_deref().map(|terms| Box::new(terms.redacted()));
