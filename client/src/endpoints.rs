@@ -1,5 +1,6 @@
 //! Where browsers and clients of S3 and MQTT reach the cluster, and the root certificates by which they recognize it.
 
+use std::net::SocketAddr;
 use std::time::Duration;
 
 pub use gossamer_proto::certificate::{Root, Scope};
@@ -33,6 +34,8 @@ pub struct Endpoints {
     pub roots: Vec<Root>,
     /// The URL of the page behind a reverse proxy.
     pub public_url: Option<String>,
+    /// Whether all machines were told to listen on loopback.
+    pub is_on_loopback: bool,
 }
 
 /// One place at which a service is reached.
@@ -117,6 +120,8 @@ impl Endpoints {
             page: list(|services| services.page),
             s3: list(|services| services.s3),
             mqtt: list(|services| services.mqtt),
+            is_on_loopback: heard(description).next().is_some()
+                && heard(description).all(listens_on_loopback),
             ..Endpoints::default()
         }
     }
@@ -147,6 +152,10 @@ pub fn address_owner(description: &Description) -> Option<&NodeReport> {
 
 fn heard(description: &Description) -> impl Iterator<Item = &NodeReport> {
     description.nodes.iter().filter(|node| is_heard(node)).filter_map(|node| node.report.as_ref())
+}
+
+fn listens_on_loopback(report: &NodeReport) -> bool {
+    report.control_addr.parse::<SocketAddr>().is_ok_and(|at| at.ip().to_canonical().is_loopback())
 }
 
 /// Whether the endpoints are about to change.

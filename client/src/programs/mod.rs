@@ -52,10 +52,16 @@ pub enum SetupError {
     Program,
     /// The protocol with this setting is off.
     #[error(
-        "no machine reports that it serves {0} to the network: `gossamer config set {0} on` and `gossamer config set lan tls` turn \
-         that on"
+        "no machine serves {0} to the network. That takes `gossamer config set {0} on`, `gossamer config set lan tls`, and a machine \
+         that was not started with `--{0}` on loopback"
     )]
     NotServed(&'static str),
+    /// The defaults of the settings open no port on such machines.
+    #[error(
+        "the machines of this cluster listen only on loopback, so none serves {0} to the network. Start them with `gossamer up`, \
+         without `--listen`"
+    )]
+    OnLoopback(&'static str),
     /// The program could not work with these rights.
     #[error("{0} needs {1}")]
     Rights(Program, &'static str),
@@ -72,7 +78,7 @@ impl SetupError {
     pub fn kind(&self) -> Kind {
         match self {
             SetupError::Program | SetupError::Rights(..) => Kind::Usage,
-            SetupError::NotServed(_) | SetupError::NoOwner(_) => Kind::Refused,
+            SetupError::NotServed(_) | SetupError::OnLoopback(_) | SetupError::NoOwner(_) => Kind::Refused,
             SetupError::Ask(error) => error.kind(),
         }
     }
@@ -101,7 +107,11 @@ impl Program {
     fn endpoint(self, endpoints: &Endpoints) -> Result<&Endpoint, SetupError> {
         let (all, setting) =
             if self == Program::HomeAssistant { (&endpoints.mqtt, "mqtt") } else { (&endpoints.s3, "s3") };
-        all.iter().find(|at| self.resolves_mdns() || !at.is_mdns()).ok_or(SetupError::NotServed(setting))
+        match all.iter().find(|at| self.resolves_mdns() || !at.is_mdns()) {
+            Some(endpoint) => Ok(endpoint),
+            None if endpoints.is_on_loopback => Err(SetupError::OnLoopback(setting)),
+            None => Err(SetupError::NotServed(setting)),
+        }
     }
 
     fn usual_grant(self) -> (String, Rights) {

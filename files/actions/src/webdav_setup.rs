@@ -11,6 +11,7 @@ pub struct WebDavSetup {
     pages: Vec<String>,
     /// Where a device gets the root certificates, if the cluster has its own authority.
     trust_url: Option<String>,
+    is_on_loopback: bool,
 }
 
 #[derive(Serialize)]
@@ -27,8 +28,9 @@ struct SetupJson<'a> {
 impl WebDavSetup {
     /// The addresses are those of the proxy, if there is one, and else those of the cluster.
     pub fn new(password: ProgramPassword, endpoints: &Endpoints) -> WebDavSetup {
+        let is_on_loopback = endpoints.is_on_loopback;
         if let Some(url) = &endpoints.public_url {
-            return WebDavSetup { password, pages: vec![url.clone()], trust_url: None };
+            return WebDavSetup { password, pages: vec![url.clone()], trust_url: None, is_on_loopback };
         }
         let best = endpoints.for_browsers();
         // Many apps on Android resolve no name of mDNS.
@@ -37,7 +39,7 @@ impl WebDavSetup {
         let pages = best.into_iter().chain(other).map(|page| format!("{}/", page.url())).collect();
         let certified = best.filter(|page| page.is_encrypted && !endpoints.roots.is_empty());
         let trust_url = certified.map(|page| format!("http://{}/trust", page.authority()));
-        WebDavSetup { password, pages, trust_url }
+        WebDavSetup { password, pages, trust_url, is_on_loopback }
     }
 
     fn list_addresses(&self) -> Vec<String> {
@@ -54,6 +56,10 @@ impl WebDavSetup {
     /// What else the person should know.
     pub fn notes(&self) -> Vec<String> {
         let reach = match self.pages.first() {
+            None if self.is_on_loopback => Some(
+                "The address is that of the web UI, followed by dav/. The machines listen only on loopback, so other devices cannot connect."
+                    .to_owned(),
+            ),
             None => Some(
                 "The address is that of the web UI, followed by dav/. Other devices can sign in only after `gossamer config set lan tls`."
                     .to_owned(),

@@ -53,13 +53,13 @@ function connectApp() {
     title: 'Connect a phone or an app', button: 'Make the password',
     content: [
       el('p', {}, 'Each device gets a password of its own. It opens WebDAV, with that person’s rights.'),
-      may('own', '/') && field('Person', person, 'As under Keys.'),
+      may('own', '/') && field('Person', person, 'As under People.'),
       field('Device or app', device, 'Helps you to identify the password later.'),
     ],
     act: async () => {
       const setup = await request('POST', '/api/connect/webdav', { person: person.value.trim(), device: device.value.trim() });
       dialog.close();
-      open('Settings for WebDAV', settings({ ...setup, fields: withAddress(setup.fields) }));
+      showSettings('WebDAV', { ...setup, fields: withAddress(setup.fields) });
     },
   });
 }
@@ -81,13 +81,13 @@ function connectDrive() {
     title: 'Connect a network drive', button: 'Make the password',
     content: [
       el('p', {}, 'A person has one password for all devices. It opens the shares, with that person’s rights.'),
-      may('own', '/') && field('Person', person, 'As under Keys.'),
-      el('label.check', {}, replace, 'Replace the current password; all devices then need the new one'),
+      may('own', '/') && field('Person', person, 'As under People.'),
+      el('label.check', {}, replace, 'Replace the current password. All its devices are disconnected, and need the new one'),
     ],
     act: async () => {
       const setup = await request('POST', '/api/connect/smb', { person: person.value.trim(), replace: replace.checked });
       dialog.close();
-      open('Settings for a network drive', settings(setup));
+      showSettings('a network drive', setup);
     },
   });
 }
@@ -108,20 +108,21 @@ function connect({ program, title, usual }) {
     act: async () => {
       const setup = await request('POST', '/api/connect', { program, rights: limited.checked ? value() : null });
       dialog.close();
-      open(`Settings for ${title}`, settings(setup));
+      showSettings(title, setup);
     },
   });
 }
 
 /**
+ * @param {string} program
  * @param {Setup} setup
- * @returns {HTMLElement}
  */
-function settings({ fields, script, command, bundle, notes }) {
-  return el('div.setup', {},
+function showSettings(program, { fields, script, command, bundle, notes }) {
+  const content = el('div.setup', {},
     el('p', {}, 'The secret is shown only once.'),
     fields.map(([label, text]) => el('div.field', {}, el('b', {}, label), copyable(text, label))),
     bundle && el('p', {}, el('a.button', { href: `data:application/x-pem-file,${encodeURIComponent(bundle)}`, download: 'gossamer.pem' }, 'Download the CA certificate file')),
     script && [el('p', {}, coded(`Or paste these lines into a shell, and then run \`${command}\`:`)), copyable(`${script}\n`, 'Lines for a shell')],
     notes.map((note) => el('p.soft', {}, coded(note))));
+  open(`Settings for ${program}`, content, { secret: true });
 }
