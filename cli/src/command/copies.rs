@@ -24,8 +24,6 @@ struct Drained {
     drained: bool,
 }
 
-}
-
 pub(super) async fn drain(common: &Common, node: &str, cancel: bool) -> Result<(), Failure> {
     let (id, client) = (nodes::id_of(common, node).await?, client(common).await?);
     if cancel {

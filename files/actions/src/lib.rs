@@ -13,6 +13,7 @@
 //! - [`access`]: who can do what in a place, why, and what ends it
 //! - [`machines`]: what draining or removing one means, and retiring a disk
 //! - [`alerts`]: adds, lists and tests their receivers, and mutes concerns; [`audit`]: the audit log in words
+//! - [`shares`]: adds and removes them; [`applications`]: lists and moves them
 //! - [`smb_setup`], [`webdav_setup`]: what a person is told with a new password for programs
 //! - [`text`]: names, sizes and durations, as they are typed and shown; [`look_alike`]: names that look like a missing one
 //!
@@ -26,6 +27,7 @@
 
 pub mod access;
 pub mod alerts;
+pub mod applications;
 pub mod audit;
 mod clash;
 pub mod condition;
@@ -45,6 +47,7 @@ pub mod retention;
 pub mod rights;
 pub mod rollback;
 pub mod settings;
+pub mod shares;
 pub mod smb_setup;
 pub mod text;
 pub mod undo;

@@ -13,7 +13,7 @@
 //!   file at any machine; `links`: a file or folder for somebody without a key
 //! - `names`: proposes names to the page; `opened`: the host that addresses for others get
 //! - `websocket`: hands MQTT clients to the machine's broker; `dav`: hands WebDAV to its gateway
-//! - `access`, `alerts`, `applications`, `topics`, `settings`, `storage`, `keys`, `groups`, `people`, `connect`, `join`, `qr`: the rest
+//! - `access`, `alerts`, `applications`, `shares`, `topics`, `settings`, `storage`, `keys`, `groups`, `people`, `connect`, `join`, `qr`: the rest
 //! - `machines`: lists, drains and removes them, and changes their disks; `member`: calls the services of any machine
 //! - `backups`: the backup jobs of all machines
 //! - `confirmation`: asks before a harmful change
@@ -66,6 +66,7 @@ mod route;
 mod second_secret;
 mod session;
 mod settings;
+mod shares;
 mod sign_outs;
 mod storage;
 mod tickets;

@@ -34,7 +34,8 @@ use crate::request_log::LoggedRequest;
 use crate::revocable::ForToken;
 use crate::session::Session;
 use crate::{
-    access, alerts, applications, assets, backups, first_steps, groups, machines, names, people, unfinished,
+    access, alerts, applications, assets, backups, first_steps, groups, machines, names, people, shares,
+    unfinished,
 };
 use crate::{dav, storage, websocket};
 
@@ -320,7 +321,11 @@ impl Page {
             }
             ("GET", "/api/first-steps") => Box::pin(first_steps::show(self, session)).await,
             _ if path.starts_with(backups::PATH) => Box::pin(backups::route(self, call, session, body)).await,
-            ("GET", "/api/applications") => applications::list(client).await,
+            ("GET", "/api/applications") => Box::pin(applications::list(client)).await,
+            ("POST", "/api/applications") => {
+                Box::pin(applications::begin_move(client, self.read_body(call, body).await?)).await
+            }
+            (_, "/api/shares") => Box::pin(shares::route(self, call, session, body)).await,
             _ if path.starts_with("/api/machines") => {
                 Box::pin(machines::route(self, call, session, body)).await
             }

@@ -113,4 +113,3 @@ fn say(common: &Common, schedule: &SnapshotSchedule, snapshots: &[FolderSnapshot
         show::line(&schedule.name)
     })
 }
-

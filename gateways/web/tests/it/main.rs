@@ -20,6 +20,7 @@ mod people;
 mod provider;
 mod revoked;
 mod sessions;
+mod shares;
 mod storage;
 mod thumbnails;
 mod uploads;
