@@ -1,4 +1,4 @@
-//! `gossamer node drain`, and the questions before a command leaves fewer copies.
+//! `gossamer node drain`.
 
 use std::time::Duration;
 
@@ -10,7 +10,6 @@ use tokio::time::{Instant, sleep};
 use super::{client, nodes};
 use crate::args::Common;
 use crate::failure::{FAILED, Failure, UNAVAILABLE};
-use crate::question;
 use crate::show::{self, size, tell};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);

@@ -15,7 +15,6 @@ mod undo;
 pub(super) mod view;
 
 use futures_util::{StreamExt, TryStreamExt};
-use gossamer_actions::purge::describe as versions;
 pub(super) use gossamer_actions::text::lock;
 use gossamer_client::folders::as_folder;
 use gossamer_client::history::{self, HistorySelection, ListHistory, ListedVersion};

@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::scopes;
 use crate::args::{Common, Purge};
 use crate::command::consent::Consent;
-use crate::command::{client, full_entry, prefix, uploads};
+use crate::command::{client, full_entry, uploads};
 use crate::failure::{Failure, NOT_FOUND};
 use crate::failures::one_by_one;
 use crate::show::progress::Bar;
