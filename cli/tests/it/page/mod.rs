@@ -2,12 +2,14 @@
 
 mod proxy;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use gossamer_proto::level;
 use gossamer_testbed::lab::{self, Host, Lab};
 use gossamer_testbed::{Need, install, lacks, turn};
+use tempfile::TempDir;
 
 use crate::cluster::wait_lasting;
 use crate::program::PROGRAM;
@@ -42,6 +44,50 @@ fn certificate(dir: &Path) -> [String; 2] {
     files
 }
 
+/// Three machines that run as one cluster, and a device with a browser.
+struct Household {
+    lab: Lab,
+    /// The folder with the Python that drives the browser.
+    programs: PathBuf,
+    /// The token, as a variable of the environment.
+    token: String,
+    /// The folder of the scripts' files.
+    files: PathBuf,
+    _dir: TempDir,
+}
+
+impl Household {
+    fn start(programs: PathBuf) -> Household {
+        let dir = tempfile::Builder::new().prefix("gossamer-page-").tempdir().unwrap();
+        let lab = Lab::start(&lab::free_name(), "10.1.0.0/24", 4, dir.path(), Path::new(PROGRAM)).unwrap();
+        let up = |host: Host, args: &[&str]| {
+            lab.call(&[&["up", &host.to_string()], &UP_OPTIONS[..], args].concat()).unwrap();
+        };
+        up(MACHINES[0], &[]);
+        let token = lab.token(MACHINES[0]).unwrap();
+        up(MACHINES[1], &["--token", &token]);
+        let [cert, key] = certificate(dir.path());
+        up(MACHINES[2], &["--token", &token, "--cert", &cert, "--key", &key]);
+        let token = format!("GOSSAMER_TOKEN={token}");
+        lab.run(DEVICE, &["env", &token, "gossamer", "status", "--wait", "3"]).unwrap().ok();
+        wait_lasting("the highest level", || {
+            let status = lab.run(DEVICE, &["env", &token, "gossamer", "status", "--json"]).unwrap();
+            (status.json().first()?["level"].as_u64() == Some(level::HIGHEST.into())).then_some(())
+        });
+        let files = dir.path().join("files");
+        std::fs::create_dir(&files).unwrap();
+        Household { lab, programs, token, files, _dir: dir }
+    }
+
+    fn run_script(&self, limit: Duration, script: &str, args: &[&str]) {
+        let (python, script) = (self.programs.join("python"), format!("{TEST_DIR}/{script}"));
+        let words =
+            ["env", &self.token, python.to_str().unwrap(), "-B", &script, self.files.to_str().unwrap()];
+        let ran = self.lab.run_within(limit, DEVICE, &[&words[..], args].concat()).unwrap();
+        print!("{}", ran.ok().text());
+    }
+}
+
 /// A person sees that all is well, signs in, stores, finds, plays, changes and shares files, uses topics, changes settings and makes a key,
 /// with and without the mouse. Pages from other servers can do none of that. When the machine that serves the page dies, the page says so,
 /// and an upload goes on. The scripts print how long the page takes to open a large folder, and to show a dead machine.
@@ -52,36 +98,28 @@ fn people() {
     }
     let Some(programs) = install("cli/tests/it/page/install") else { return };
     let _turn = turn();
-    let dir = tempfile::Builder::new().prefix("gossamer-page-").tempdir().unwrap();
-    let lab = Lab::start(&lab::free_name(), "10.1.0.0/24", 4, dir.path(), Path::new(PROGRAM)).unwrap();
-    let up = |host: Host, args: &[&str]| {
-        lab.call(&[&["up", &host.to_string()], &UP_OPTIONS[..], args].concat()).unwrap();
-    };
-    up(MACHINES[0], &[]);
-    let token = lab.token(MACHINES[0]).unwrap();
-    up(MACHINES[1], &["--token", &token]);
-    let [cert, key] = certificate(dir.path());
-    up(MACHINES[2], &["--token", &token, "--cert", &cert, "--key", &key]);
-    let token = format!("GOSSAMER_TOKEN={token}");
-    lab.run(DEVICE, &["env", &token, "gossamer", "status", "--wait", "3"]).unwrap().ok();
-    wait_lasting("the level that has keys", || {
-        let status = lab.run(DEVICE, &["env", &token, "gossamer", "status", "--json"]).unwrap();
-        (status.json().first()?["level"].as_u64() >= Some(2)).then_some(())
-    });
-    let files = dir.path().join("files");
-    std::fs::create_dir(&files).unwrap();
+    let household = Household::start(programs);
+    let Household { lab, files, .. } = &household;
     let elsewhere = ["python3", "-m", "http.server", "8000", "--directory", files.to_str().unwrap()];
     lab.spawn(MACHINES[0], "elsewhere", &elsewhere).unwrap();
     let process = lab.process(MACHINES[0], "up").unwrap().pid.to_string();
     let (names, film) = (size("GOSSAMER_NAMES", FOLDER_FILES), size("GOSSAMER_FILM", FILM_MB));
     let limit = SCRIPT_TIMEOUT + Duration::from_secs(names / 100 + film / 2);
-    let run = |script: &str, more: &[&str]| {
-        let (python, script) = (programs.join("python"), format!("{TEST_DIR}/{script}"));
-        let words = ["env", &token, python.to_str().unwrap(), "-B", &script, files.to_str().unwrap()];
-        let ran = lab.run_within(limit, DEVICE, &[&words[..], more].concat()).unwrap();
-        print!("{}", ran.ok().text());
-    };
-    run("people.py", &[&names.to_string()]);
+    household.run_script(limit, "people.py", &[&names.to_string()]);
     lab.call(&["slow", &DEVICE.to_string(), LINK_RATE]).unwrap();
-    run("dead_machine.py", &[&process, &film.to_string()]);
+    household.run_script(limit, "dead_machine.py", &[&process, &film.to_string()]);
+}
+
+/// An administrator runs the cluster from its screens. Harmful changes are confirmed, a button acts once, and each screen shows what is
+/// stored. `GOSSAMER_SCREENS` can name the screens to check.
+#[test]
+fn screens() {
+    if lacks(&[Need::Lab]) {
+        return;
+    }
+    let Some(programs) = install("cli/tests/it/page/install") else { return };
+    let _turn = turn();
+    let screens = std::env::var("GOSSAMER_SCREENS").unwrap_or_default();
+    let screens: Vec<&str> = screens.split_whitespace().collect();
+    Household::start(programs).run_script(SCRIPT_TIMEOUT, "screens.py", &screens);
 }
