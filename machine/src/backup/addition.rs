@@ -184,11 +184,13 @@ impl Prepared {
         let (job, owner, dir) = (self.job.clone(), self.owner.clone(), self.dir.clone());
         let expects_no_backups = self.expects_no_backups;
         let claim = move || -> Result<_, Error> {
+            // A disk may have been mounted since the check. The claim would take it from its job, and this job would prune it.
+            let check_unswapped = || -> Result<(), Error> {
+                if expects_no_backups && repository.has_backups()? { Err(Error::Swapped) } else { Ok(()) }
+            };
+            check_unswapped()?;
             repository.claim(&owner)?;
-            // A disk was mounted since the check. This job would prune the backups on it.
-            if expects_no_backups && !repository.list_by_date()?.is_empty() {
-                return Err(Error::Swapped);
-            }
+            check_unswapped()?;
             job.hand_over_target(&dir);
             Ok(site::find_name_in_cluster(&job.location))
         };

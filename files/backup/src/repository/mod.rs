@@ -50,6 +50,11 @@ impl Repository {
         Ok(all)
     }
 
+    /// Whether the target has a backup, whoever has made it. It reads no manifest.
+    pub fn has_backups(&self) -> Result<bool, Error> {
+        Ok(!self.list_backups()?.is_empty())
+    }
+
     /// Whether the target has no file at all, of a backup or of anything else.
     pub fn is_empty(&self) -> Result<bool, Error> {
         self.target.is_empty()
