@@ -4,6 +4,9 @@
 //! # Invariants
 //! - The first request leaves nothing behind. So no lost answer leads to a job whose key nobody has.
 //! - The job is new, has the usual retention, and its target has no backups.
+//! - One job is added at a time, so that two cannot both find the same target empty.
+
+use std::time::Duration;
 
 use gossamer_backup::target::{Credentials, Location, S3Address, Target};
 use gossamer_backup::{Error, Key, Meter, PolicyChange, Repository, TimeOfDay};
@@ -25,6 +28,8 @@ use crate::backup::{Addition, JobError, Prepared};
 
 /// Longer than the name of any time zone.
 const MAX_ZONE_BYTES: usize = 64;
+/// How long an addition waits for another one.
+const TURN_TIMEOUT: Duration = Duration::from_secs(4);
 
 pub(super) async fn prepare(
     service: &Service,
@@ -44,6 +49,9 @@ pub(super) async fn add(service: &Service, request: NewBackupJob) -> Result<(), 
     let key =
         Key::find(&request.key).map_err(|_| RequestError::invalid("the key is missing or incomplete"))?;
     let addition = read_addition(service, request, key)?;
+    let turn = timeout(TURN_TIMEOUT, service.adding.clone().lock_owned()).await;
+    let turn =
+        turn.map_err(|_| RequestError::Busy("this machine is adding a backup job; try again in a moment"))?;
     let is_repeated = service.read_jobs().await?.iter().any(|(name, job)| {
         *name == addition.name && job.key == addition.key && job.location.is_same_place(&addition.location)
     });
@@ -53,7 +61,11 @@ pub(super) async fn add(service: &Service, request: NewBackupJob) -> Result<(), 
     let name = addition.name.clone();
     let prepared = check_addition(service, addition).await?;
     // A caller that leaves must not stop it between the log entry and the job's file.
-    let installing = tokio::spawn(Box::pin(install(service.client.clone(), prepared, name)));
+    let client = service.client.clone();
+    let installing = tokio::spawn(async move {
+        let _turn = turn;
+        Box::pin(install(client, prepared, name)).await
+    });
     Ok(installing.await.map_err(|_| RequestError::Crashed)??)
 }
 

@@ -20,6 +20,7 @@ mod put_back;
 mod threads;
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use futures_util::stream::BoxStream;
 use gossamer_backup::target::Target;
@@ -30,6 +31,7 @@ use gossamer_proto::report::backup::MAX_JOBS;
 use gossamer_proto::v1::backup_jobs_server::BackupJobs;
 use gossamer_proto::v1::{self, BackupJobId, BackupPath, BackupRequestDone, NewBackupJob};
 use gossamer_world::World;
+use tokio::sync::Mutex;
 use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status};
 
@@ -48,6 +50,8 @@ pub(crate) struct Service {
     client: Client,
     credentials: Credentials,
     threads: Threads,
+    /// Is held from the check of a new job until its file is written.
+    adding: Arc<Mutex<()>>,
     open_backups: OpenBackups,
     downloads: Downloads,
     checks: Activities,
@@ -80,6 +84,7 @@ impl Service {
             client,
             credentials,
             threads: Threads::new(),
+            adding: Arc::default(),
             open_backups: OpenBackups::new(shutdown.clone()),
             downloads: Downloads::new(),
             checks: Activities::new(shutdown.clone()),
