@@ -14,9 +14,7 @@ use gossamer_cluster_node::storage::disks;
 use gossamer_world::redundancy::System;
 use gossamer_world::{World, mounts};
 
-use crate::folders::{check_fstab, resolved};
-
-pub(super) const MOUNT_TABLE: &str = "/proc/self/mountinfo";
+use crate::folders::{MOUNTINFO, check_fstab, resolved};
 
 /// Why a target would be lost together with what it saves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -43,7 +41,7 @@ impl SiteRisk {
     /// Examines the target of a job of the data folder `dir`. Blocks.
     pub(super) fn find(location: &Location, dir: &Path) -> Option<SiteRisk> {
         let Location::Folder(root) = location else { return None };
-        let table = fs::read(MOUNT_TABLE).unwrap_or_default();
+        let table = fs::read(MOUNTINFO).unwrap_or_default();
         let of_target = find_domains(root, &table);
         let is_shared = |folder: &Path| !find_domains(folder, &table).is_disjoint(&of_target);
         let chunk_disks = disks::read_list(&World::real(), dir).unwrap_or_default().disks;
@@ -79,7 +77,7 @@ impl SiteRisk {
 pub(super) fn find_name_in_cluster(location: &Location) -> Option<String> {
     match location {
         Location::S3 { address, .. } => Some(address.folder()),
-        Location::Folder(root) => find_mounted_name(&resolved(root), &fs::read(MOUNT_TABLE).ok()?),
+        Location::Folder(root) => find_mounted_name(&resolved(root), &fs::read(MOUNTINFO).ok()?),
     }
 }
 

@@ -7,17 +7,12 @@ use std::{fs, io};
 
 use gossamer_actions::Consequences;
 use gossamer_cluster_node::storage::disks::{own_dir, read_list};
-use gossamer_world::{World, mounts};
+use gossamer_world::World;
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
 
-use crate::folders::{MOUNTINFO, disks, resolved};
+use crate::folders::{MOUNTINFO, disks, is_volatile, resolved};
 use crate::{Error, container, place};
-
-/// File systems whose content ends with a boot, or with the container.
-const VOLATILE_KINDS: [&[u8]; 4] = [b"tmpfs", b"devtmpfs", b"ramfs", b"overlay"];
-/// Part of the name of the folders that systemd mounts for `PrivateTmp`. It deletes them when the service stops.
-const PRIVATE_TMP: &str = "systemd-private-";
 
 /// Returns what adding `path` to the data folder `dir` does, or why this process cannot do it. Writes nothing.
 pub(super) fn plan(dir: &Path, path: &Path) -> Result<Consequences, Error> {
@@ -89,15 +84,6 @@ fn check_access(dir: &Path, path: &Path) -> Result<(), Error> {
     }
 }
 
-/// Whether a restart would empty `path`, but not the data folder `dir`.
-fn is_volatile(dir: &Path, path: &Path, mountinfo: &[u8]) -> bool {
-    let Some(mount) = mounts::find_mount(path, mountinfo) else { return false };
-    if mounts::find_mount(dir, mountinfo).is_some_and(|own| own.at == mount.at) {
-        return false;
-    }
-    VOLATILE_KINDS.contains(&mount.kind) || mount.root.to_string_lossy().contains(PRIVATE_TMP)
-}
-
 /// The error for a path at which this process sees no disk.
 fn unseen(path: &Path, why: &str) -> Error {
     let advice = if container::is_in_image() {
@@ -137,21 +123,6 @@ fn quote(path: &Path) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn folders_that_a_restart_empties_are_volatile() {
-        let service = b"1 0 8:1 / / rw - ext4 /dev/sda1 rw\n\
-            2 1 8:1 /tmp/systemd-private-1f-gossamer.service-a/tmp /tmp rw - ext4 /dev/sda1 rw\n\
-            3 1 0:9 / /run rw - tmpfs tmpfs rw\n\
-            4 1 8:17 / /mnt/b rw - ext4 /dev/sdb1 rw\n";
-        let container =
-            b"1 0 0:40 / / rw - overlay overlay rw\n2 1 8:1 /volumes/a /data rw - ext4 /dev/sda1 rw\n";
-        let check =
-            |dir: &str, path: &str, mountinfo: &[u8]| is_volatile(Path::new(dir), Path::new(path), mountinfo);
-        let paths = ["/tmp/x", "/run/x", "/mnt/b", "/mnt/c"];
-        assert_eq!(paths.map(|path| check("/var/lib/gossamer", path, service)), [true, true, false, false]);
-        assert!(check("/data", "/mnt", container) && !check("/srv", "/mnt", container));
-    }
 
     #[test]
     fn the_command_can_be_pasted() {

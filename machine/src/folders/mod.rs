@@ -3,7 +3,8 @@
 //!
 //! # Layout
 //! - `diverged`: moves away what a diverged node left; `fingerprint`: which directory is at a path; `note`: what is noted
-//!   about a folder; `notes`: the file with these notes; [`disks`]: the chunk disks of a folder; `locked`: waits for encrypted folders
+//!   about a folder; `notes`: the file with these notes; [`disks`]: the chunk disks of a folder; `locked`: waits for encrypted folders;
+//!   `volatile`: folders that a restart empties
 //!
 //! # Invariants
 //! - A folder is checked before anything is created in it. A node starts even if the notes cannot be read or written.
@@ -18,6 +19,7 @@ mod fingerprint;
 mod locked;
 mod note;
 mod notes;
+mod volatile;
 
 use std::fs;
 use std::io;
@@ -41,6 +43,7 @@ use fingerprint::{Fingerprint, FolderChange};
 pub use locked::{check_unlocked, find_encryption};
 pub(crate) use locked::{notice_locking, wait_until_unlocked};
 use note::{Note, Role};
+pub(crate) use volatile::{is_private_tmp, is_volatile};
 
 /// The file that lists what is mounted.
 pub(crate) const MOUNTINFO: &str = "/proc/self/mountinfo";

@@ -37,12 +37,15 @@ pub(super) async fn prepare(
 ) -> Result<PreparedBackupJob, RequestError> {
     let key = Key::generate();
     let addition = read_addition(service, request, key.clone())?;
+    let dir = addition.dir.clone();
+    let location = addition.location.clone();
     let prepared = check_addition(service, addition).await?;
-    Ok(PreparedBackupJob {
-        key: key.into(),
-        retention: prepared.policy.retention.to_string(),
-        warning: prepared.risk.map(|risk| risk.to_string()).unwrap_or_default(),
-    })
+    let warning = if service.threads.run(move || Ok(new_target::is_temporary(&dir, &location))).await? {
+        "the target is a temporary folder, which a restart of the machine empties".to_owned()
+    } else {
+        prepared.risk.map(|risk| risk.to_string()).unwrap_or_default()
+    };
+    Ok(PreparedBackupJob { key: key.into(), retention: prepared.policy.retention.to_string(), warning })
 }
 
 pub(super) async fn add(service: &Service, request: NewBackupJob) -> Result<(), RequestError> {

@@ -20,8 +20,8 @@ use rustix::io::Errno;
 use super::error::RequestError;
 use crate::backup::Job;
 use crate::backup::addition::check_folder;
-use crate::backup::site::MOUNT_TABLE;
-use crate::folders::resolved;
+use crate::container;
+use crate::folders::{MOUNTINFO, is_private_tmp, is_volatile, resolved};
 
 /// Why a job cannot be added over the network.
 #[derive(Debug, thiserror::Error)]
@@ -43,6 +43,10 @@ pub(super) enum Unfit {
         "Gossamer runs as a service on that machine, from which {0} is hidden; choose a disk that is mounted below /mnt or /srv"
     )]
     Hidden(PathBuf),
+    #[error(
+        "Gossamer runs in a container on that machine, and {0} is not a volume of it; give the container the disk as a volume first"
+    )]
+    NoVolume(PathBuf),
     #[error(
         "the user that runs Gossamer may not enter {0}; choose a disk that is mounted below /mnt or /srv"
     )]
@@ -76,7 +80,10 @@ pub(super) fn check(
     }
     if let Location::Folder(given) = location {
         let root = resolved(given);
-        check_visible(&root, &fs::read(MOUNT_TABLE).unwrap_or_default())?;
+        check_visible(&root, &fs::read(MOUNTINFO).unwrap_or_default())?;
+        if container::is_in_image() && is_temporary(dir, location) {
+            return Err(Unfit::NoVolume(root).into());
+        }
         check_entry_allowed(&root)?;
         check_folder(given, dir)?;
         check_surroundings(&root, dir)?;
@@ -89,6 +96,12 @@ pub(super) fn check(
         check_writable(&resolved(given))?;
     }
     Ok(())
+}
+
+/// Whether a restart would empty a target of the machine with the data folder `dir`.
+pub(super) fn is_temporary(dir: &Path, location: &Location) -> bool {
+    let Location::Folder(root) = location else { return false };
+    is_volatile(&resolved(dir), &resolved(root), &fs::read(MOUNTINFO).unwrap_or_default())
 }
 
 fn overlaps(one: &Location, other: &Location) -> bool {
@@ -105,8 +118,7 @@ fn overlaps(one: &Location, other: &Location) -> bool {
 /// Refuses what systemd has replaced for this process. A private /tmp would take backups, and lose them when the service stops.
 fn check_visible(root: &Path, mount_table: &[u8]) -> Result<(), Unfit> {
     let Some(mount) = mounts::find_mount(root, mount_table) else { return Ok(()) };
-    let mut parts = mount.root.iter().filter_map(|part| part.to_str());
-    if parts.any(|part| part == "inaccessible" || part.starts_with("systemd-private-")) {
+    if is_private_tmp(&mount) || mount.root.iter().any(|part| part == "inaccessible") {
         return Err(Unfit::Hidden(mount.at));
     }
     Ok(())
