@@ -139,13 +139,15 @@ fn check_surroundings(root: &Path, dir: &Path) -> Result<(), Unfit> {
     if let Some(target) = root.ancestors().skip(1).find(|above| above.join(Owner::FILE).is_file()) {
         return Err(Unfit::InOtherTarget(target.to_owned()));
     }
-    for disk in disks::read_list(&World::real(), dir).unwrap_or_default().disks {
-        let own = resolved(&disks::own_dir(&disk.path));
-        if root.starts_with(&own) {
-            return Err(Unfit::InChunkDisk(own));
-        }
+    let listed = disks::read_list(&World::real(), dir).unwrap_or_default().disks;
+    // A disk that was given up can be added again. Retiring it then removes all that is among its extents.
+    let found = root.ancestors().filter(|above| disks::extents_dir(above).is_dir());
+    let mut own_dirs =
+        listed.iter().map(|disk| resolved(&disks::own_dir(&disk.path))).chain(found.map(disks::own_dir));
+    match own_dirs.find(|own| root.starts_with(own)) {
+        Some(own) => Err(Unfit::InChunkDisk(own)),
+        None => Ok(()),
     }
-    Ok(())
 }
 
 fn check_writable(root: &Path) -> Result<(), Unfit> {
@@ -181,6 +183,16 @@ mod tests {
             3 1 0:25 /systemd/inaccessible/dir /home ro - tmpfs tmpfs rw\n";
         let is_hidden = |root: &str| check_visible(Path::new(root), table).is_err();
         assert_eq!(["/tmp/usb", "/home/anna/usb", "/mnt/usb"].map(is_hidden), [true, true, false]);
+    }
+
+    #[test]
+    fn a_chunk_disk_that_was_given_up_takes_targets_only_beside_its_folder() {
+        let disk = tempfile::tempdir().unwrap();
+        let extents = disks::extents_dir(disk.path());
+        fs::create_dir_all(&extents).unwrap();
+        let dir = disk.path().join("data");
+        assert!(matches!(check_surroundings(&extents.join("usb"), &dir), Err(Unfit::InChunkDisk(_))));
+        assert!(check_surroundings(&disk.path().join("usb"), &dir).is_ok());
     }
 
     #[test]
