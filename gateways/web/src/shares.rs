@@ -15,7 +15,6 @@ use hyper::{Response, StatusCode};
 use serde::{Deserialize, Serialize};
 
 use crate::answer::{json, status};
-use crate::body::read_json;
 use crate::confirmation::Confirmation;
 use crate::page::Page;
 use crate::refusal::{Refusal, RefusalKind};
@@ -96,8 +95,8 @@ pub(crate) async fn route(
     let client = &session.client;
     match call.parts.method.as_str() {
         "GET" => Box::pin(show(client)).await,
-        "POST" => Box::pin(add(page, client, page.if_still_signed_in(call, read_json(body)).await?)).await,
-        "DELETE" => Box::pin(remove(client, page.if_still_signed_in(call, read_json(body)).await?)).await,
+        "POST" => Box::pin(add(page, client, page.read_body(call, body).await?)).await,
+        "DELETE" => Box::pin(remove(client, page.read_body(call, body).await?)).await,
         _ => Err(nothing_here()),
     }
 }

@@ -7,6 +7,7 @@ use std::{fs, io};
 
 use gossamer_actions::Consequences;
 use gossamer_cluster_node::storage::disks::{own_dir, read_list};
+use gossamer_proto::input::typed::for_shell;
 use gossamer_world::World;
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
@@ -96,9 +97,9 @@ fn unseen(path: &Path, why: &str) -> Error {
 
 /// The error with the command that gives this process its folder on the disk, and lets the service see it.
 fn needs_root(dir: &Path, path: &Path) -> Error {
-    let mut command = format!("gossamer disk add {}", quote(path));
+    let mut command = format!("gossamer disk add {}", for_shell(&path.to_string_lossy()));
     if dir != Path::new(place::ROOT_DATA_DIR) {
-        command += &format!(" --dir {}", quote(dir));
+        command += &format!(" --dir {}", for_shell(&dir.to_string_lossy()));
     }
     let advice = if container::is_in_image() {
         format!("as root in its container: `{command}`")
@@ -109,15 +110,6 @@ fn needs_root(dir: &Path, path: &Path) -> Error {
         "Gossamer runs without root's rights, and may not write to {}. To add this disk, run once {advice}",
         path.display()
     ))
-}
-
-/// Quotes a path for a POSIX shell.
-fn quote(path: &Path) -> String {
-    let text = path.to_string_lossy();
-    if text.chars().all(|letter| letter.is_ascii_alphanumeric() || "/._-".contains(letter)) {
-        return text.into_owned();
-    }
-    format!("'{}'", text.replace('\'', r"'\''"))
 }
 
 #[cfg(test)]

@@ -22,10 +22,8 @@ use gossamer_proto::v1::backup_jobs_client::BackupJobsClient;
 use gossamer_proto::v1::{BackupJobId, Description};
 use hyper::{Response, StatusCode};
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
 
 use crate::answer::status;
-use crate::body::read_json;
 use crate::member::Member;
 use crate::page::Page;
 use crate::refusal::{Refusal, RefusalKind};
@@ -84,14 +82,16 @@ pub(crate) async fn route(
         ("GET", "/generations") => return Box::pin(browse::list_backups(page, call)).await,
         ("GET", "/folder") => return Box::pin(browse::list_folder(page, call)).await,
         ("GET", "/file") => return Box::pin(browse::download(page, call)).await,
-        ("POST", "/prepare") => return Box::pin(add::prepare(page, read(page, call, body).await?)).await,
-        ("POST", "/add") => Box::pin(add::add(page, read(page, call, body).await?)).await?,
-        ("POST", "/run") => Box::pin(jobs::run(page, read(page, call, body).await?)).await?,
-        ("POST", "/check") => Box::pin(jobs::check(page, read(page, call, body).await?)).await?,
-        ("POST", "/stop-check") => Box::pin(jobs::stop_check(page, read(page, call, body).await?)).await?,
-        ("POST", "/put-back") => Box::pin(browse::put_back(page, read(page, call, body).await?)).await?,
+        ("POST", "/prepare") => return Box::pin(add::prepare(page, page.read_body(call, body).await?)).await,
+        ("POST", "/add") => Box::pin(add::add(page, page.read_body(call, body).await?)).await?,
+        ("POST", "/run") => Box::pin(jobs::run(page, page.read_body(call, body).await?)).await?,
+        ("POST", "/check") => Box::pin(jobs::check(page, page.read_body(call, body).await?)).await?,
+        ("POST", "/stop-check") => {
+            Box::pin(jobs::stop_check(page, page.read_body(call, body).await?)).await?
+        }
+        ("POST", "/put-back") => Box::pin(browse::put_back(page, page.read_body(call, body).await?)).await?,
         ("POST", "/stop-put-back") => {
-            Box::pin(browse::stop_put_back(page, read(page, call, body).await?)).await?
+            Box::pin(browse::stop_put_back(page, page.read_body(call, body).await?)).await?
         }
         _ => return Err(nothing_here()),
     }
@@ -101,10 +101,6 @@ pub(crate) async fn route(
 /// Returns the name for which a download needs a ticket. No stored file begins with a slash.
 pub(crate) fn name_download(call: &Call) -> String {
     format!("/{}/{}/{}", call.query("job"), call.query("backup"), call.query("name"))
-}
-
-async fn read<T: DeserializeOwned>(page: &Page, call: &Call, body: Sent) -> Result<T, Refusal> {
-    page.if_still_signed_in(call, read_json(body)).await
 }
 
 fn parse_id(text: &str) -> Result<Bytes, Refusal> {

@@ -14,7 +14,6 @@ use gossamer_proto::serving::sent::Sent;
 use gossamer_proto::transport::channel::Body;
 use hyper::Response;
 
-use crate::body::read_json;
 use crate::page::Page;
 use crate::refusal::Refusal;
 use crate::route::{Call, nothing_here};
@@ -39,17 +38,17 @@ pub(crate) async fn route(
     let client = &session.client;
     match (method, what) {
         ("POST", "drain") => {
-            let confirmation = page.if_still_signed_in(call, read_json(body)).await?;
+            let confirmation = page.read_body(call, body).await?;
             Box::pin(membership::drain(page, client, node, confirmation)).await
         }
         ("DELETE", "drain") => Box::pin(membership::cancel_drain(client, node)).await,
         ("POST", "removal") => {
-            let request = page.if_still_signed_in(call, read_json(body)).await?;
+            let request = page.read_body(call, body).await?;
             Box::pin(membership::remove(page, client, node, request)).await
         }
         ("GET", "unused-disks") => Box::pin(disks::list_unused(page, node)).await,
         ("POST", "disks") => {
-            let request = page.if_still_signed_in(call, read_json(body)).await?;
+            let request = page.read_body(call, body).await?;
             Box::pin(disks::change(page, node, request)).await
         }
         _ => Err(nothing_here()),
