@@ -10,12 +10,13 @@ mod s3_version;
 
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt, TryStreamExt};
-use gossamer_client::history::{self, HistorySelection, ListHistory, ListedVersion, Purged, Usage};
+use gossamer_client::history::{self, Bucket, HistorySelection, ListHistory, ListedVersion, Purged, Usage};
 use gossamer_client::{AskError, Client};
 use gossamer_proto::v1::Retainer;
 
 pub use self::s3_version::S3Version;
 use crate::names::{is_file, read_entry};
+use crate::retention::sum_undo;
 use crate::text::name::first_of;
 use crate::text::size;
 use crate::{Consequences, Error, versions};
@@ -85,10 +86,10 @@ impl Plan {
         if purged.retained.records > 0 {
             let retainers =
                 if self.reach == Reach::Undo { "snapshots or S3 versioning" } else { "snapshots" };
-            lines.push(format!("{retainers} go on retaining {}", describe(purged.retained)));
+            lines.push(format!("{retainers} go on retaining {}", size::versions(purged.retained)));
         }
-        let how = if s3_versions > 0 { "for good" } else { "from undo" };
-        let question = format!("drop {} of {} {how}", describe(purged.dropped), first_of(&self.scopes));
+        let reached = if s3_versions > 0 { Reach::UndoAndVersioning } else { Reach::Undo };
+        let question = word_question(purged.dropped, &first_of(&self.scopes), reached);
         Consequences { lines, question: Some(question) }
     }
 
@@ -138,8 +139,21 @@ fn is_s3_version(entry: &ListedVersion) -> bool {
     entry.retainer() == Retainer::Versioning
 }
 
-/// A number of old records and their size, such as `3 versions (1.5 MiB)`.
-pub fn describe(usage: Usage) -> String {
-    let noun = if usage.records == 1 { "version" } else { "versions" };
-    format!("{} {noun} ({})", size::count(usage.records), size::bytes(usage.bytes))
+/// The consequences of purging a whole bucket, from its counters. A [`Plan`] would list all of its files.
+pub fn assess_bucket(bucket: &Bucket) -> Consequences {
+    Consequences {
+        lines: vec![
+            "these deleted and replaced files can never be restored by undo".to_owned(),
+            "current files, snapshots, S3 versions and backups stay".to_owned(),
+        ],
+        question: Some(word_question(sum_undo([bucket]), &format!("{}/", bucket.name), Reach::Undo)),
+    }
+}
+
+fn word_question(dropped: Usage, what: &str, reach: Reach) -> String {
+    let how = match reach {
+        Reach::Undo => "from undo",
+        Reach::UndoAndVersioning => "for good",
+    };
+    format!("drop {} of {what} {how}", size::versions(dropped))
 }

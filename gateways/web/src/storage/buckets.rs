@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use gossamer_actions::purge::assess_bucket;
 use gossamer_actions::quota::{QuotaChange, QuotaLimit};
-use gossamer_actions::retention::{assess_bucket_period, assess_purge};
+use gossamer_actions::retention::assess_bucket_period;
 use gossamer_actions::settings::parse_number;
 use gossamer_client::Client;
 use gossamer_client::history::SetBucket;
@@ -89,14 +90,13 @@ pub(super) async fn purge(client: &Client, request: PurgeRequest) -> Result<Resp
     check_bucket(&request.bucket)?;
     let bucket = client.bucket_history(&request.bucket).await?;
     let folder = format!("{}/", bucket.name);
-    let held = bucket.history.retained.unwrap_or_default().undo.unwrap_or_default();
     let upto = request.upto.min(bucket.index);
     let apply = async {
         let purged = tokio::time::timeout(PURGE_TIME, Box::pin(client.purge_upto(&folder, upto))).await;
         let is_done = purged.ok().transpose()?.is_some();
         Ok(json(&serde_json::json!({ "is_done": is_done })))
     };
-    request.confirmation.run(assess_purge(&folder, held), apply).await
+    request.confirmation.run(assess_bucket(&bucket), apply).await
 }
 
 /// An empty name would stand for all buckets.
