@@ -47,6 +47,10 @@ struct Count {
     locked: u64,
     /// Number of dropped versions whose file still exists.
     of_current_files: u64,
+    /// Number of dropped S3 versions that have a former name of their file.
+    renamed_s3_versions: u64,
+    /// What undo retains under the former names of a file. A purge does not reach it.
+    renamed_in_undo: Usage,
 }
 
 impl Plan {
@@ -57,7 +61,9 @@ impl Plan {
             let mut entries = plan.list_entries(scope);
             while let Some(entry) = entries.try_next().await? {
                 let record = read_entry(&entry)?;
-                if record.name == *scope || !is_file(scope) || is_s3_version(&entry) {
+                if is_file(scope) && record.name != *scope {
+                    plan.count.add_renamed(&entry, record.size, reach);
+                } else {
                     plan.count.add(&entry, record.size, reach);
                 }
             }
@@ -70,9 +76,20 @@ impl Plan {
         self.count.purged
     }
 
-    /// The same in words.
+    /// Says what stays under the former names of a file, if anything does. Its list of versions goes on showing that.
+    pub fn describe_renamed(&self) -> Option<String> {
+        let held = self.count.renamed_in_undo;
+        (held.records > 0).then(|| {
+            format!(
+                "undo goes on retaining {} under former names, until those are purged",
+                size::versions(held)
+            )
+        })
+    }
+
+    /// What would be dropped and what would stay, in words.
     pub fn consequences(&self) -> Consequences {
-        let Count { purged, s3_versions, locked, of_current_files } = self.count;
+        let Count { purged, s3_versions, locked, of_current_files, renamed_s3_versions, .. } = self.count;
         let mut lines = Vec::new();
         if of_current_files > 0 && self.scopes.iter().any(|scope| !is_file(scope)) {
             lines.push(format!(
@@ -88,6 +105,11 @@ impl Plan {
                 if self.reach == Reach::Undo { "snapshots or S3 versioning" } else { "snapshots" };
             lines.push(format!("{retainers} go on retaining {}", size::versions(purged.retained)));
         }
+        if renamed_s3_versions > 0 {
+            let count = size::count(renamed_s3_versions);
+            lines.push(format!("S3 versions under former names go, too, but undo may retain them: {count}"));
+        }
+        lines.extend(self.describe_renamed());
         let reached = if s3_versions > 0 { Reach::UndoAndVersioning } else { Reach::Undo };
         let question = word_question(purged.dropped, &first_of(&self.scopes), reached);
         Consequences { lines, question: Some(question) }
@@ -116,6 +138,16 @@ impl Plan {
 }
 
 impl Count {
+    /// For a record under a former name of its file.
+    fn add_renamed(&mut self, entry: &ListedVersion, bytes: u64, reach: Reach) {
+        if entry.retainer() == Retainer::Undo {
+            self.renamed_in_undo += Usage { records: 1, bytes };
+            return;
+        }
+        self.renamed_s3_versions += u64::from(is_s3_version(entry));
+        self.add(entry, bytes, reach);
+    }
+
     fn add(&mut self, entry: &ListedVersion, bytes: u64, reach: Reach) {
         let usage = Usage { records: 1, bytes };
         match entry.retainer() {

@@ -48,6 +48,9 @@ pub(crate) async fn run(client: &Client, request: Request) -> Result<Response<Bo
     name::check_scope(&name)?;
     let plan = Plan::make(client, vec![name.clone()], Reach::UndoAndVersioning).await?;
     if plan.count().dropped.records == 0 {
+        if let Some(renamed) = plan.describe_renamed() {
+            return Err(Refusal::missing(format!("{name} has nothing to remove under this name; {renamed}")));
+        }
         let why = if plan.count().retained.records > 0 { " outside of snapshots" } else { "" };
         return Err(Refusal::missing(format!("{name} has no old versions{why}")));
     }

@@ -177,6 +177,9 @@ async fn versions_follow_renames() {
         let versions = list_versions(&owner, &last).await;
         assert_eq!(names(&versions), [&last, &last, &letter, &scan, &scan].map(String::as_str));
 
+        let asked = post(&owner, "purge", json!({ "name": last, "dry_run": true })).await.json();
+        assert!(asked["lines"].to_string().contains("under former names"), "{asked}");
+
         let key = cluster.key(bucket, &[(&format!("{bucket}/out/"), Rights::READ | Rights::WRITE)]).await;
         let limited = Browser::signed_in(cluster.pages[0], &key.to_string()).await;
         assert_eq!(names(&list_versions(&limited, &last).await), [last.as_str(); 2]);
