@@ -121,6 +121,14 @@ mod tests {
     use gossamer_proto::v1::{NodeReport, NodeState};
 
     use super::*;
+    use crate::text::phrase_check::{list_unused, read_messages};
+
+    #[test]
+    fn each_term_occurs_in_a_message() {
+        let messages = read_messages(&["proto/src/health", "proto/src/report", "files/actions/src/health"]);
+        let filled = messages.replace("this {kind} ", "this voter or this replica ");
+        assert_eq!(list_unused(filled, TERMS), [""; 0]);
+    }
 
     #[test]
     fn machines_are_told_apart_without_their_ids() {

@@ -97,6 +97,23 @@ fn replace_between(message: &str, start: &str, end: &str, replacement: &str) -> 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::text::phrase_check::{list_unused, read_messages};
+
+    /// Whoever rewords a message has to change its phrase, or the web UI would send people to a terminal.
+    #[test]
+    fn each_phrase_occurs_in_a_message() {
+        let messages = read_messages(&[
+            "base/records/src",
+            "client/src",
+            "cluster-node/src",
+            "files/actions/src",
+            "gateways/web/src",
+            "machine/src",
+            "proto/src",
+            "storage/src",
+        ]);
+        assert_eq!(list_unused(messages, COMMANDS), [""; 0]);
+    }
 
     #[test]
     fn only_commands_with_a_screen_are_replaced() {
