@@ -9,6 +9,7 @@ use std::time::Duration;
 use gossamer_proto::limits::RPC;
 use gossamer_proto::v1;
 use parking_lot::{Mutex, MutexGuard};
+use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use super::ledger::Ledger;
@@ -29,6 +30,8 @@ pub(crate) struct AlertState {
     turn: Mutex<Turn>,
     ledger: Mutex<Ledger>,
     sent: Mutex<SentMessages>,
+    /// Wakes the task that saves them.
+    pub(super) sent_changed: Notify,
 }
 
 struct Turn {
@@ -43,7 +46,14 @@ impl AlertState {
         let clock = Clock::start(minute);
         let lease = clock.real(ROUND_INTERVAL) * 2 + RPC * 2;
         let turn = Mutex::new(Turn { holder: None, until: Instant::now() + lease });
-        AlertState { clock, lease, turn, ledger: Mutex::default(), sent: Mutex::default() }
+        AlertState {
+            clock,
+            lease,
+            turn,
+            ledger: Mutex::default(),
+            sent: Mutex::default(),
+            sent_changed: Notify::new(),
+        }
     }
 
     /// Answers the claim of another node.
@@ -101,7 +111,18 @@ impl AlertState {
     }
 
     pub(super) fn note_sent(&self, message: v1::SentAlert) {
-        self.sent.lock().merge([message]);
+        self.merge_sent([message]);
+    }
+
+    /// Takes in the messages that are saved already.
+    pub(super) fn recall_sent(&self, messages: Vec<v1::SentAlert>) {
+        self.sent.lock().merge(messages);
+    }
+
+    fn merge_sent(&self, messages: impl IntoIterator<Item = v1::SentAlert>) {
+        if self.sent.lock().merge(messages) {
+            self.sent_changed.notify_one();
+        }
     }
 
     pub(super) fn ledger(&self) -> MutexGuard<'_, Ledger> {
@@ -111,7 +132,7 @@ impl AlertState {
     /// Takes in what another node knows.
     fn merge(&self, other: v1::AlertTurn) {
         self.ledger().merge(other.receivers, self.clock.now());
-        self.sent.lock().merge(other.sent);
+        self.merge_sent(other.sent);
     }
 
     /// All that this node knows.

@@ -15,8 +15,7 @@
 //!
 //! # What it does not guarantee
 //! - A message may come twice if its sender stops at that moment.
-//! - If all watching nodes stop at once, what lasts is told again, and what has ended meanwhile is not. The last messages are
-//!   forgotten then.
+//! - If all watching nodes stop at once, what lasts is told again, and what has ended meanwhile is not.
 
 mod board;
 mod deliver;
@@ -33,4 +32,5 @@ mod watch;
 pub(crate) use board::AlertState;
 pub(crate) use deliver::{complete_receiver, test_receiver};
 pub(crate) use sender::run;
+pub(crate) use sent::keep_sent;
 pub(crate) use time::MINUTE;

@@ -153,6 +153,7 @@ impl Node {
         work.spawn(node.raft.clone().refill(stop.clone()));
         work.spawn(until_stopped(stop, standing::run(node.clone())));
         work.spawn(until_stopped(stop, alerts::run(node.clone())));
+        work.spawn(until_stopped(stop, alerts::keep_sent(node.clone())));
         work.spawn(until_stopped(stop, key_use::run(node.clone())));
         let expect = Expect(node.peers.target(node.member.node_id));
         let raft = node.raft.service().server();

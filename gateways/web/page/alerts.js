@@ -114,6 +114,6 @@ async function testReceiver(name) {
 function drawMessages(items) {
   /** @param {Message} message */
   const cells = ({ unix_ms: ms, receiver, title }) => [moment(ms), receiver, title];
-  return drawSection({ title: 'Past messages', help: 'The last 50 that receivers have accepted. They are forgotten when all machines stop.' },
+  return drawSection({ title: 'Past messages', help: 'The last 50 that receivers have accepted.' },
     drawTable({ label: 'Past messages', headings: ['Time', 'To', 'Message'], items, cells, empty: 'There are none.' }));
 }
