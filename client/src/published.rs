@@ -136,7 +136,9 @@ impl Client {
             Err(error) => return Err(error),
         };
         access.cluster_ignores_acls = access.acl(Some(given)).is_for_everybody() && self.ignores_acls().await;
-        let context = Context { source: Some(OUTSIDER.into()), is_encrypted: true, ..Context::default() };
+        let now_ms = Some(self.0.world.clock.unix_ms());
+        let context =
+            Context { source: Some(OUTSIDER.into()), is_encrypted: true, now_ms, ..Context::default() };
         let read =
             AccessRequest { object: Some(given), context, ..AccessRequest::new(Action::GetObject, resource) };
         Ok(Some(access.verdict(&read) == Verdict::Allow))

@@ -3,9 +3,10 @@
 use std::net::IpAddr;
 
 use gossamer_proto::input::networks::Network;
-use gossamer_proto::v1;
+use gossamer_proto::{level, v1};
 
 use super::PolicyError::{self, Malformed, Unsupported};
+use super::time::TimeTest;
 use super::{Action, Verdict, fits};
 
 /// Begins a condition key, which goes on with the name of a tag.
@@ -30,6 +31,10 @@ pub struct Context<'a> {
     pub source: Option<IpAddr>,
     /// `aws:SecureTransport`.
     pub is_encrypted: bool,
+    /// `aws:username` and `aws:userid`: the id that has signed, or the parent of an access key or a session.
+    pub user: Option<&'a str>,
+    /// `aws:CurrentTime` and `aws:EpochTime`, as Unix time. An unknown time counts like an unknown `source`.
+    pub now_ms: Option<u64>,
 }
 
 /// All that conditions ask about.
@@ -54,6 +59,7 @@ enum Test {
     IsAbsent(TextKey, bool),
     IsEncrypted(bool),
     ComesFrom(Vec<Network>),
+    Time(TimeTest),
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -62,6 +68,7 @@ enum TextKey {
     Delimiter,
     Acl,
     Referer,
+    User,
     /// With its name in lower case.
     Tag(String),
 }
@@ -73,6 +80,7 @@ impl TextKey {
             "s3:delimiter" => TextKey::Delimiter,
             "s3:x-amz-acl" => TextKey::Acl,
             "aws:referer" => TextKey::Referer,
+            "aws:username" | "aws:userid" => TextKey::User,
             lower if lower.starts_with(TAG_KEY) => TextKey::Tag(key[TAG_KEY.len()..].to_lowercase()),
             _ => return None,
         })
@@ -85,6 +93,7 @@ impl TextKey {
             TextKey::Delimiter => facts.context.delimiter,
             TextKey::Acl => facts.context.acl,
             TextKey::Referer => facts.context.referer,
+            TextKey::User => facts.context.user,
             TextKey::Tag(name) => {
                 let tags = facts.object.into_iter().flat_map(|object| &object.tags);
                 return tags.filter(|tag| tag.name.to_lowercase() == *name).map(|tag| &*tag.value).collect();
@@ -115,6 +124,7 @@ impl Condition {
                 let networks: Result<_, _> = values.iter().map(|value| value.parse::<Network>()).collect();
                 Test::ComesFrom(networks.map_err(|error| Malformed(error.to_string()))?)
             }
+            _ if TimeTest::has_key(key) => Test::Time(TimeTest::new(plain, key, &values)?),
             _ => return Err(Unsupported(format!("the condition {operator} on {key}"))),
         };
         let is_negated = plain.contains("Not");
@@ -132,6 +142,10 @@ impl Condition {
             Test::IsEncrypted(wanted) => Some(facts.context.is_encrypted == *wanted),
             Test::ComesFrom(networks) => match facts.context.source {
                 Some(ip) => Some(networks.iter().any(|network| network.contains(ip))),
+                None => return effect == Verdict::Deny,
+            },
+            Test::Time(test) => match facts.context.now_ms {
+                Some(now_ms) => Some(test.passes(now_ms)),
                 None => return effect == Verdict::Deny,
             },
         };
@@ -178,7 +192,18 @@ impl Condition {
         )
     }
 
-    /// Whether it holds only for certain networks. Anybody can meet the other conditions.
+    /// The lowest level at which every machine understands it.
+    pub(super) fn level(&self) -> u32 {
+        use Test::*;
+        match self.test {
+            Time(_) | Equals(TextKey::User, _) | Like(TextKey::User, _) | IsAbsent(TextKey::User, _) => {
+                level::TIME_AND_USER_CONDITIONS
+            }
+            _ => level::OLDEST_SERVED,
+        }
+    }
+
+    /// Whether it holds only for certain networks. No other condition keeps a statement from counting as public.
     pub(super) fn limits_senders(&self) -> bool {
         let is_small = |network: &Network| match network.prefix() {
             (IpAddr::V4(_), bits) => bits >= MIN_IPV4_PREFIX_BITS,

@@ -3,7 +3,7 @@
 //!
 //! # Layout
 //! - this file: the access control lists, the policy and the public access block of a bucket; `decision`: what they say to a request
-//! - `policy`, `user`: the policies of buckets and of users; `statement`, `action`, `condition`, `pattern`: their parts
+//! - `policy`, `user`: the policies of buckets and of users; `statement`, `action`, `condition`, `time`, `pattern`: their parts
 //! - `parse`, `json`: read the document; `sense`: refuses what would protect nothing
 //! - `survey`: what they say about all names of a folder
 //!
@@ -27,6 +27,7 @@ mod statement;
 pub mod survey;
 #[cfg(test)]
 mod tests;
+mod time;
 #[doc(hidden)]
 pub mod user;
 

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::condition::Condition;
 use super::decision::ask_statements;
-use super::statement::{Principal, Statement};
+use super::statement::{Principal, Statement, find_level};
 use super::{AccessRequest, Action, PolicyError, Verdict, parse, sense};
 
 /// A bucket policy. It is stored as the text that its author sent.
@@ -26,6 +26,11 @@ impl Policy {
     /// The document.
     pub fn text(&self) -> &str {
         &self.text
+    }
+
+    /// The lowest level of a cluster that can have it. Machines that do not know that level would deny everything.
+    pub fn level(&self) -> u32 {
+        find_level(&self.statements)
     }
 
     /// What its statements say.

@@ -5,6 +5,8 @@
 //! - Only an action that begins with `admin:` allows an administrative call: neither `*` nor `NotAction` does.
 //! - For a user, `bucket/*` stands for the bucket itself, as with MinIO, but never allows changing or deleting it.
 
+use gossamer_proto::level;
+
 use super::condition::{Condition, Facts};
 use super::{AccessRequest, Action, Verdict, fits};
 
@@ -121,6 +123,12 @@ impl Statement {
             resources.cover(&[access_request.bucket])
         }
     }
+}
+
+/// Returns the lowest level at which every machine understands these statements.
+pub(super) fn find_level(statements: &[Statement]) -> u32 {
+    let conditions = statements.iter().flat_map(|statement| &statement.conditions);
+    conditions.map(Condition::level).max().unwrap_or(level::OLDEST_SERVED)
 }
 
 impl Patterns {

@@ -291,7 +291,11 @@ mod tests {
                 statement["Principal"] = json!("*");
             }
             if random.random_ratio(1, 4) {
-                statement["Condition"] = json!({ "Bool": { "aws:SecureTransport": "true" } });
+                statement["Condition"] = match random.random_range(0..3) {
+                    0 => json!({ "Bool": { "aws:SecureTransport": "true" } }),
+                    1 => json!({ "DateLessThan": { "aws:EpochTime": 1 } }),
+                    _ => json!({ "StringNotEquals": { "aws:username": "u" } }),
+                };
             }
             statement
         };
@@ -320,7 +324,12 @@ mod tests {
                     (Ability::Write, Action::PutObject, name),
                     (Ability::Delete, Action::DeleteObject, name),
                 ] {
-                    let context = Context { is_encrypted: random.random(), ..Context::default() };
+                    let context = Context {
+                        is_encrypted: random.random(),
+                        user: random.random_bool(0.5).then_some("u"),
+                        now_ms: Some(random.random_range(0..2000)),
+                        ..Context::default()
+                    };
                     let request = AccessRequest { context, ..AccessRequest::new(action, resource) };
                     let of_bucket =
                         if name.starts_with("app/") { access.verdict(&request) } else { Verdict::Silent };

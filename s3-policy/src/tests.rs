@@ -1,6 +1,6 @@
 //! Policies compared with a naive model, their conditions, and what is refused.
 
-use gossamer_proto::v1;
+use gossamer_proto::{level, v1};
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
@@ -101,6 +101,35 @@ fn conditions() {
         let verdict = policy.verdict(&AccessRequest { context, ..get("app/a") });
         assert_eq!((verdict == Verdict::Allow, policy.is_public()), (holds, is_public), "{operator} {key}");
     }
+}
+
+/// The request is anna's, half a second into the year 2030.
+#[test]
+fn conditions_on_time_and_user_need_their_level() {
+    let context = Context { user: Some("anna"), now_ms: Some(1_893_456_000_500), ..Context::default() };
+    for (operator, key, value, holds) in [
+        ("DateLessThan", "aws:CurrentTime", "2030-01-01T00:00:01Z", true),
+        ("DateLessThan", "aws:CurrentTime", "2030-01-01", false),
+        ("DateLessThanEquals", "aws:currenttime", "2030-01-01", true),
+        ("DateGreaterThan", "aws:CurrentTime", "2030-01-01T00:00:00Z", false),
+        ("DateGreaterThanIfExists", "aws:CurrentTime", "2030-01-01T01:00:00+02:00", true),
+        ("DateGreaterThanEquals", "aws:CurrentTime", "9999-12-31T23:59:59Z", false),
+        ("DateEquals", "aws:EpochTime", "1893456000", true),
+        ("DateNotEquals", "aws:EpochTime", "1893456000", false),
+        ("NumericLessThan", "aws:EpochTime", "1893456001", true),
+        ("StringEquals", "aws:username", "anna", true),
+        ("StringEquals", "aws:username", "Anna", false),
+        ("StringNotLike", "aws:userid", "a*", false),
+    ] {
+        let policy = with("Condition", json!({ operator: { key: value } })).unwrap();
+        let verdict = policy.verdict(&AccessRequest { context, ..get("app/a") });
+        assert_eq!(verdict == Verdict::Allow, holds, "{operator} {key} {value}");
+        assert_eq!(policy.level(), level::TIME_AND_USER_CONDITIONS);
+        if !operator.starts_with("StringNot") {
+            assert_eq!(policy.verdict(&get("app/a")), Verdict::Silent, "without time and user");
+        }
+    }
+    assert_eq!(with("Sid", json!("plain")).unwrap().level(), level::OLDEST_SERVED);
 }
 
 #[test]

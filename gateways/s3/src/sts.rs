@@ -4,10 +4,12 @@
 use std::ops::RangeInclusive;
 
 use gossamer_proto::input::typed::digits;
+use gossamer_proto::level::OLDEST_SERVED;
 use gossamer_s3_policy::user::UserPolicy;
 use hyper::http::request::Parts;
 use hyper::{Method, StatusCode};
 
+use crate::access::level;
 use crate::access::limits::Authorizer;
 use crate::auth::{self, Origin};
 use crate::body::{Content, read_up_to};
@@ -61,7 +63,8 @@ pub(crate) async fn assume_role(
     Authorizer::of(gateway, &signed).map_or(Ok(()), |judge| judge.tolerate("sts:AssumeRole"))?;
 
     let valid_ms = read_seconds(&form)? * 1000;
-    let policy = gateway.parse(call, move || read_policy(&form)).await?;
+    let (policy, needed) = gateway.parse(call, move || read_policy(&form)).await?;
+    level::require(gateway.accounts.member(), needed).await?;
     let issued = gateway.accounts.sessions.issue(&parent, policy, valid_ms)?;
     Ok(Xml::in_namespace("AssumeRoleResponse", Some(NAMESPACE), |xml| {
         xml.within("AssumeRoleResult", |xml| {
@@ -84,8 +87,8 @@ fn read_seconds(form: &Query) -> Result<u64, S3Error> {
     seconds.filter(|seconds| VALID_SECONDS.contains(seconds)).ok_or_else(wrong)
 }
 
-/// Returns the session policy without its blanks; an empty text if there is none.
-fn read_policy(form: &Query) -> Result<String, S3Error> {
+/// Returns the session policy without its blanks, or an empty text if there is none, and the level that it needs.
+fn read_policy(form: &Query) -> Result<(String, u32), S3Error> {
     let is_refused = |name: &str| REFUSED_PARAMETERS.iter().any(|begin| name.starts_with(begin));
     if let Some((name, _)) = form.pairs().find(|(name, _)| is_refused(name)) {
         return Err(S3Error::unsupported(&format!("{name} for AssumeRole")));
@@ -93,16 +96,16 @@ fn read_policy(form: &Query) -> Result<String, S3Error> {
     if form.pairs().filter(|(name, _)| *name == "Policy").count() > 1 {
         return Err(invalid("Policy is given twice"));
     }
-    let Some(text) = form.value("Policy") else { return Ok(String::new()) };
+    let Some(text) = form.value("Policy") else { return Ok((String::new(), OLDEST_SERVED)) };
     let malformed = |why: String| S3Error::new(StatusCode::BAD_REQUEST, "MalformedPolicyDocument", why);
-    UserPolicy::check(text).map_err(|error| malformed(error.to_string()))?;
+    let needed = UserPolicy::check_for_level(text).map_err(|error| malformed(error.to_string()))?;
     let json: serde_json::Value = serde_json::from_str(text).map_err(|error| malformed(error.to_string()))?;
     let compact = json.to_string();
     if compact.len() > MAX_POLICY_BYTES {
         let why = format!("a session policy has at most {MAX_POLICY_BYTES} bytes, excluding whitespace");
         return Err(S3Error::new(StatusCode::BAD_REQUEST, "PackedPolicyTooLarge", why));
     }
-    Ok(compact)
+    Ok((compact, needed))
 }
 
 fn invalid(message: impl Into<String>) -> S3Error {

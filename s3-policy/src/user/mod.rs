@@ -13,7 +13,7 @@ pub use self::attached::Attached;
 pub use self::canned::find_document;
 use super::PolicyError::{self, Malformed, Unsupported};
 use super::json::{Fields, Json};
-use super::statement::{Patterns, Principal, Statement};
+use super::statement::{Patterns, Principal, Statement, find_level};
 use super::{parse, sense};
 
 /// The variables that stand for the id of the user.
@@ -32,7 +32,13 @@ pub struct UserPolicy {
 impl UserPolicy {
     /// Refuses a new policy if any part would not be obeyed, or would protect less than it seems to.
     pub fn check(text: &str) -> Result<(), PolicyError> {
-        read_statements(text, "user", sense::check_for_user).map(drop)
+        UserPolicy::check_for_level(text).map(drop)
+    }
+
+    /// Like [`UserPolicy::check`], and returns the lowest level of a cluster that can have the policy. Machines that do not know that level
+    /// would deny everything.
+    pub fn check_for_level(text: &str) -> Result<u32, PolicyError> {
+        read_statements(text, "user", sense::check_for_user).map(|statements| find_level(&statements))
     }
 
     /// Reads a stored policy for the user with this id, in a cluster at this level. One that this release does not understand denies everything.

@@ -53,6 +53,9 @@ pub const USER_OVERRIDES: u32 = 5;
 /// The first level at which a `Deny` in the stored policy of a user ignores a condition that cannot apply.
 pub const STRICT_DENIALS: u32 = 5;
 
+/// The first level at which policies have conditions on the time and on the user (ADR 168).
+pub const TIME_AND_USER_CONDITIONS: u32 = 5;
+
 /// The first level at which a cluster has names, a floating address and certificate authorities.
 pub const ADDRESS: u32 = 3;
 

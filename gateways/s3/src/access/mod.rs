@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //! - this file: asks the bucket about a request; `actions`: what a request does, in the words of policies; `sender`: where it comes from
-//! - `limits`: asks the policies of a user instead
+//! - `limits`: asks the policies of a user instead; `level`: refuses a policy that older machines would not understand
 //!
 //! # Invariants
 //! - Each object is judged by itself: also the source of a copy, and each key of a batch.
@@ -13,6 +13,7 @@
 //! - A request that has begun is not judged again, and other machines use former settings for up to two seconds.
 
 pub(crate) mod actions;
+pub(crate) mod level;
 pub(crate) mod limits;
 pub(crate) mod sender;
 
@@ -107,6 +108,7 @@ impl<'a> Question<'a> {
             prefix,
             delimiter: call.query.value("delimiter").filter(|_| prefix.is_some()),
             acl: value(&call.parts.headers, acl::HEADER),
+            user: call.requester.account.as_ref().map(|account| account.limits.user()),
             ..sender::context(gateway, &call.parts)
         };
         let versions = match (self.names_versions, settings.is_versioned()) {

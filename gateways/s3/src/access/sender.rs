@@ -49,5 +49,6 @@ pub(crate) fn context<'a>(gateway: &Gateway, parts: &'a Parts) -> Context<'a> {
     } else if [FORWARDED_FOR, FORWARDED, REAL_IP].into_iter().any(|name| parts.headers.contains_key(name)) {
         source = None;
     }
-    Context { source, is_encrypted, referer: header(&parts.headers, REFERER), ..Context::default() }
+    let now_ms = Some(gateway.world.clock.unix_ms());
+    Context { source, is_encrypted, now_ms, referer: header(&parts.headers, REFERER), ..Context::default() }
 }

@@ -10,6 +10,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::Endpoint;
+use crate::access::level;
 use crate::answer::typed;
 use crate::auth::{Account, USER_TTL};
 use crate::body::{Content, document};
@@ -98,13 +99,15 @@ impl<'a> Exchange<'a> {
 
     /// Returns a policy, unless any part of it would not be obeyed.
     pub(super) async fn check_policy(self, text: String) -> Result<String, S3Error> {
-        let check = move || match UserPolicy::check(&text) {
-            Ok(()) => Ok(text),
+        let check = move || match UserPolicy::check_for_level(&text) {
+            Ok(needed) => Ok((text, needed)),
             Err(error) => {
                 Err(S3Error::new(StatusCode::BAD_REQUEST, "XMinioMalformedIAMPolicy", error.to_string()))
             }
         };
-        self.gateway.parse(self.call, check).await
+        let (text, needed) = self.gateway.parse(self.call, check).await?;
+        level::require(self.gateway.accounts.member(), needed).await?;
+        Ok(text)
     }
 
     /// Makes a change in the sender's name, and waits until no gateway uses what was true before.

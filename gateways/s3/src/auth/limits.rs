@@ -5,7 +5,7 @@ use std::sync::Arc;
 use gossamer_client::users::Credential;
 use gossamer_proto::level;
 use gossamer_s3_policy::user::{Attached, UserPolicy};
-use gossamer_s3_policy::{AccessRequest, Decision, Rules, decide};
+use gossamer_s3_policy::{AccessRequest, Context, Decision, Rules, decide};
 
 /// Sets of policies, each of which has to allow a request. An ordinary key has none.
 #[derive(Clone, Default)]
@@ -53,13 +53,19 @@ impl Limits {
             .map(|policy| &*policy.name)
     }
 
+    /// The value of `aws:username`.
+    pub(crate) fn user(&self) -> &str {
+        &self.user
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.sets.is_empty()
     }
 
     /// `Allow` only if every set allows the access request.
     pub(crate) fn decide<'a>(&'a self, access_request: &AccessRequest<'a>) -> Decision<'a> {
-        decide(Rules::Sender(&self.sets), access_request)
+        let context = Context { user: Some(self.user()), ..access_request.context };
+        decide(Rules::Sender(&self.sets), &AccessRequest { context, ..*access_request })
     }
 
     /// Whether a verdict can depend on the tags of the object.

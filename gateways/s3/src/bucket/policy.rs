@@ -7,6 +7,7 @@ use hyper::{Response, StatusCode};
 use serde_json::{Map, Value, json};
 
 use super::Settings;
+use crate::access::level;
 use crate::answer::typed;
 use crate::body::{Content, document};
 use crate::call::Call;
@@ -64,6 +65,7 @@ pub(crate) async fn put(gateway: &Gateway, call: &Call, content: Content) -> Res
         Ok(Policy::for_bucket(text, &bucket)?)
     };
     let policy = document(gateway, call, content, read).await?;
+    level::require(gateway.accounts.member(), policy.level()).await?;
     let change = |settings: &mut Settings| {
         if policy.is_public() && settings.access.block.is_some_and(|block| block.blocks_policy) {
             return Err(S3Error::denied("the policy is public, and the bucket has BlockPublicPolicy"));

@@ -6,6 +6,7 @@ use gossamer_proto::v1::{DefaultRetention, SetBucket, Versioning, history_change
 
 use super::setting::{spare_private, spares_private};
 use super::{BucketSettings, Error, Setting};
+use crate::access::level;
 use crate::bucket::{Buckets, Settings};
 use crate::error::S3Error;
 
@@ -69,6 +70,9 @@ impl Bucket {
 
     async fn set_policy(&self, wanted: &Settings) -> Result<(), Error> {
         let policy = wanted.access.policy.as_ref().map(|policy| &policy.document);
+        if let Some(policy) = policy {
+            level::require(&self.client, policy.level()).await?;
+        }
         // In the other store, the policy may be older than the block.
         let own_block = self
             .buckets

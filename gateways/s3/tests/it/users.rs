@@ -117,6 +117,31 @@ async fn each_operation_needs_its_action() {
     }
 }
 
+/// Conditions see the gateway's clock, and the user behind an access key or a session.
+#[tokio::test]
+async fn conditions_on_time_and_user() {
+    let (cluster, main) = Cluster::start().await;
+    let anna = add_user(main, "anna").await;
+    add_access_key(main, "of-anna", "anna", None).gets(200).await;
+    let of_anna = Program { id: Some("of-anna"), ..main };
+    let session = assume_role(anna, None).gets(200).await;
+    for (end, status) in [("2001-01-01", 403), ("2999-01-01", 200)] {
+        let mut policy = write_policy(&["Allow s3:GetObject photos/*"]);
+        policy["Statement"][0]["Condition"] =
+            json!({ "DateLessThan": { "aws:CurrentTime": end }, "StringEquals": { "aws:username": "anna" } });
+        give(main, anna, &policy).await;
+        expect(of_anna, status, &["GET /photos/a"]).await;
+    }
+    let mut policy = write_policy(&["Deny s3:GetObject photos/*"]);
+    policy["Statement"][0]["Principal"] = json!("*");
+    policy["Statement"][0]["Condition"] = json!({ "StringNotEquals": { "aws:username": "anna" } });
+    main.ask("PUT /photos?policy").body(&policy.to_string()).gets(204).await;
+    for (by, status) in [(anna, 200), (of_anna, 200), (main, 403), (cluster.stranger(), 403)] {
+        expect(by, status, &["GET /photos/a"]).await;
+    }
+    anna.ask("GET /photos/a").in_session(&session).gets(200).await;
+}
+
 /// No request reaches an object or a version that the policies leave out, however it names that.
 #[tokio::test]
 async fn each_object_is_judged() {
