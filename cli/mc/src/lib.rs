@@ -132,7 +132,6 @@ async fn each(
 
 fn missing(command: &str) -> Failure {
     let instead = match command {
-        "admin config" => "`gossamer config` changes settings",
         "admin heal" => "`gossamer verify` checks all data",
         "admin trace" | "admin logs" => "`gossamer audit` shows who changed what",
         "event" => "`gossamer hook` reports changes",

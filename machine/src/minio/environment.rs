@@ -27,6 +27,8 @@ const DEFAULT_SECRETS: [(&str, &str); 3] = [
 ];
 /// The values that MinIO's images, also former ones, give to variables for files. Tools that recreate a container copy them to the new one.
 const IMAGE_FILES: [&str; 5] = ["access_key", "secret_key", "kms_master_key", "sse_master_key", "config.env"];
+/// The first one that is set counts.
+const REGION_VARIABLES: [&str; 3] = ["MINIO_SITE_REGION", "MINIO_REGION", "MINIO_REGION_NAME"];
 const ENCRYPTION_PREFIXES: [&str; 2] = ["MINIO_KMS_", "MINIO_SSE_"];
 /// Variables with which MinIO asks another program about each request.
 const POLICY_PLUGINS: [&str; 3] = ["MINIO_POLICY_PLUGIN_URL", "MINIO_POLICY_OPA_URL", "MINIO_IAM_OPA_URL"];
@@ -206,7 +208,17 @@ impl Environment {
                 settings::parse_text(setting, &typed).map_err(|failure| invalid(name, failure.message))?,
             ))
         });
-        checked.collect()
+        checked.chain(self.take_region().map(|region| Ok((TextSetting::S3Region, region)))).collect()
+    }
+
+    /// A wrong region does not stop the server, because S3 accepts requests for any.
+    fn take_region(&mut self) -> Option<String> {
+        let given = REGION_VARIABLES.map(|name| self.take(name).map(|typed| (name, typed)));
+        let (name, typed) = given.into_iter().flatten().next()?;
+        let region = settings::parse_text(TextSetting::S3Region, &typed);
+        let region =
+            region.inspect_err(|error| (self.warn)(&format!("{name} has no effect: {}", error.message)));
+        region.ok().filter(|region| !region.is_empty())
     }
 
     fn take_domains(&mut self) -> Vec<String> {

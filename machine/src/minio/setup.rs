@@ -271,7 +271,16 @@ impl Cluster {
         let mut stored = self.settings().await?;
         for (setting, value) in given {
             if stored.insert(*setting, value.clone()).as_ref() != Some(value) {
-                self.client.configure_text(*setting, value).await?;
+                match self.client.configure_text(*setting, value).await {
+                    // During an upgrade, the cluster does not have its level yet.
+                    Err(error)
+                        if setting.entry().level > level::OLDEST_SERVED
+                            && matches!(error.kind(), Kind::Refused | Kind::Usage) =>
+                    {
+                        tracing::warn!(%error, "{} is set at a later start", setting.key());
+                    }
+                    configured => configured?,
+                }
             }
         }
         for (setting, value) in defaults.iter().filter(|(setting, _)| !stored.contains_key(setting)) {
@@ -291,11 +300,12 @@ impl Cluster {
         Ok(())
     }
 
-    /// Waits until the gateway of this machine has the settings that decide who may read.
+    /// Waits until the gateway of this machine has the settings that decide who may read, and the region, which clients remember.
     async fn until_applied(&self) -> Result<(), SetupError> {
         let stored = self.settings().await?;
         let is_applied = |setting| self.exposure.borrow().settings.set.get(&setting) == stored.get(&setting);
-        let are_applied = || [TextSetting::S3PublicAcls, TextSetting::S3Origins].into_iter().all(is_applied);
+        let awaited = [TextSetting::S3PublicAcls, TextSetting::S3Origins, TextSetting::S3Region];
+        let are_applied = || awaited.into_iter().all(is_applied);
         until("this machine to catch up", || std::future::ready(are_applied())).await
     }
 

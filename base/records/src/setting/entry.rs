@@ -95,6 +95,8 @@ pub enum Form {
     KeyFile,
     /// Names of the keys of clients.
     KeyNames,
+    /// One [label](crate::name::is_label).
+    Label,
     /// IP addresses and networks.
     Networks,
     /// At most one address of IPv4 and one of IPv6.

@@ -14,7 +14,7 @@ pub use table::{Setting, TextSetting};
 
 use crate::history::LONG_KEEP_MS;
 use crate::placement::Copies;
-use crate::{level, share};
+use crate::{level, name, share};
 
 /// The value of [`TextSetting::Chunks`] while none is set.
 pub const ENCRYPTED_CHUNKS: &str = "encrypted";
@@ -47,6 +47,9 @@ pub enum SettingError {
     /// The text is none of these words.
     #[error("this is {}{}", if .0.len() == 2 { "either " } else { "" }, join_choices(.0))]
     Choice(&'static [&'static str]),
+    /// The text is no label.
+    #[error("this must be a short word of a-z, 0-9, - and _")]
+    Label,
     /// The text is not valid for this setting.
     #[error("this is not a valid value of the setting")]
     Text,
@@ -110,6 +113,8 @@ impl Rules {
             Form::Choice(words) if words.contains(&text) => true,
             Form::Choice(words) => return Err(SettingError::Choice(words)),
             Form::KeyFile => text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit()),
+            Form::Label if name::is_label(text) => true,
+            Form::Label => return Err(SettingError::Label),
             // Whether a text is a network or a name depends on the standard library, which nodes need not have in the same version.
             _ if text.len() > max_bytes => return Err(SettingError::TooLong(max_bytes)),
             _ => !text.contains(char::is_control),

@@ -229,5 +229,10 @@ declare_settings! {
             help: "names of the keys whose MQTT relays give their own rights to clients without a password: hall,barn",
             form: Form::KeyNames, default: Empty, secrecy: Public,
         }
+        S3Region {
+            key: "s3-region", group: S3, level: 5,
+            help: "the region that S3 reports for buckets that were created without one: eu-west-1",
+            form: Form::Label, default: Empty, secrecy: Public,
+        }
     }
 }

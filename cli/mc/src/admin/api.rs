@@ -31,8 +31,12 @@ impl Api {
 
     /// Gives a request this document in an envelope.
     pub(super) fn seal(&self, request: Request, document: &Value) -> Result<Request, Failure> {
-        let sealed =
-            envelope::seal(&self.secret, document.to_string().as_bytes(), &Kernel).map_err(failed)?;
+        self.seal_text(request, &document.to_string())
+    }
+
+    /// The same for a text that is not JSON.
+    pub(super) fn seal_text(&self, request: Request, text: &str) -> Result<Request, Failure> {
+        let sealed = envelope::seal(&self.secret, text.as_bytes(), &Kernel).map_err(failed)?;
         Ok(request.header("content-type", "application/octet-stream").body(sealed))
     }
 

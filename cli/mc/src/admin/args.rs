@@ -25,7 +25,10 @@ pub(crate) enum Admin {
     /// Let Prometheus read the metrics
     #[command(subcommand)]
     Prometheus(Prometheus),
-    /// Restart MinIO; Gossamer needs no restart
+    /// Change a setting; Gossamer has only the region
+    #[command(subcommand)]
+    Config(Config),
+    /// Restart a store
     #[command(subcommand)]
     Service(Service),
     #[command(subcommand, hide = true)]
@@ -260,6 +263,16 @@ pub(crate) struct Scrape {
     /// Without a token
     #[arg(long)]
     pub(super) public: bool,
+}
+
+#[derive(Subcommand)]
+pub(crate) enum Config {
+    /// Set values, like `site region=eu-west-1`
+    Set {
+        alias: String,
+        #[arg(required = true)]
+        words: Vec<String>,
+    },
 }
 
 #[derive(Subcommand)]

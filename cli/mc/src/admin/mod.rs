@@ -17,7 +17,7 @@ pub(super) mod quota;
 mod server;
 mod user;
 
-use self::args::{Admin, Bucket, Prometheus, Service};
+use self::args::{Admin, Bucket, Config, Prometheus, Service};
 use super::args::Options;
 use super::missing;
 use crate::failure::Failure;
@@ -31,6 +31,7 @@ pub(super) async fn run(options: &Options, command: Admin) -> Result<(), Failure
         Admin::Accesskey(action) => key::run_accesskey(options, action).await,
         Admin::Bucket(Bucket::Quota(given)) => quota::run(options, given.into()).await,
         Admin::Prometheus(Prometheus::Generate(scrape)) => server::print_scrape_job(options, &scrape),
+        Admin::Config(Config::Set { alias, words }) => server::configure(options, &alias, &words).await,
         Admin::Service(Service::Restart(restart)) => server::restart(options, &restart).await,
         Admin::Other(words) => Err(missing(&format!("admin {}", words[0]))),
     }

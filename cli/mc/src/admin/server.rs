@@ -1,4 +1,4 @@
-//! Commands about a store as a whole: `mc admin info`, `prometheus generate` and `service restart`.
+//! Commands about a store as a whole: `mc admin info`, `config set`, `prometheus generate` and `service restart`.
 
 use gossamer_actions::text::size;
 use gossamer_s3_client::{Method, StatusCode, Store};
@@ -63,6 +63,12 @@ pub(super) fn print_scrape_job(options: &Options, scrape: &Scrape) -> Result<(),
         "staticConfigs": [{"targets": [target]}],
     });
     options.print_lines(&lines, without_empty(fields))
+}
+
+pub(super) async fn configure(options: &Options, name: &str, words: &[String]) -> Result<(), Failure> {
+    let api = Api::of(options, name).await?;
+    api.change(&api.seal_text(request(Method::PUT, "set-config-kv"), &words.join(" "))?).await?;
+    options.confirm(&format!("Changed the settings of `{name}`."), json!({}))
 }
 
 /// Bitnami's job restarts the store at every run, in case it has changed a setting. If a restart is due, Gossamer answers with another error.

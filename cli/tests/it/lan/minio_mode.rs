@@ -54,7 +54,9 @@ fn one_server() {
     let folder = |name| volume(&lab, "h1").join(name);
     let request = |method, path| signed(&lab, PASSWORD, &format!("{S3}/{path}"), &["-X", method, "-d", ""]);
     fs::create_dir_all(folder("log")).unwrap();
-    start(&lab, "h1", &[ROOT[0], ROOT[1], ("MINIO_DOMAIN", "minio"), ("MINIO_OTHER", "hidden-value")]);
+    let variables =
+        [("MINIO_DOMAIN", "minio"), ("MINIO_REGION_NAME", "eu-1"), ("MINIO_OTHER", "hidden-value")];
+    start(&lab, "h1", &[&ROOT[..], &variables].concat());
     assert_eq!(first_answer(|| request("PUT", "log/a")), 200);
     assert_eq!(signed(&lab, PASSWORD, "http://log.minio:9000/a", &["--connect-to", "::10.1.0.1:"]), 200);
     for (name, status) in [("live", 200), ("ready", 200), ("cluster", 200), ("cluster?maintenance=true", 412)]
@@ -87,6 +89,7 @@ fn one_server() {
 
     let clients = Clients::new(&lab, token.to_string());
     assert_eq!(clients.run("h4", &["config", "get", "keep"]).ok().text(), "3d\n");
+    assert_eq!(clients.run("h4", &["config", "get", "s3-region"]).ok().text(), "eu-1\n");
     clients.run("h4", &["config", "set", "s3-origins", "https://app.test"]).ok();
     let made = clients.add_key("h4", &["made", "--read", "log/"]);
     clients.run("h4", &["key", "adopt", "made", "--maker", "minio-root"]).ok();
@@ -136,6 +139,8 @@ fn user_of_an_init_job() {
          mc mb store/files
          mc quota set store/files --size 1GiB
          mc admin info store
+         mc admin config set store region name=eu-1
+         mc admin config set store api requests_max=1 2>&1 | grep 'no such setting'
          mc admin user ls store | grep App
          mc alias set app {S3} further 'another one'
          echo hello | mc pipe app/files/a

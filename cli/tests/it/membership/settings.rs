@@ -35,6 +35,7 @@ fn survive_everything() {
         (["set", "s3-domains", "a.org:4070"], "has a port"),
         (["set", "s3-domains", "*.a.org"], "wildcard"),
         (["set", "s3-domains", "10.0.0.1"], "is an address"),
+        (["set", "s3-region", "eu west"], "a short word"),
         (["set", "s3-domains", "a..org"], "not a DNS name"),
         (["set", "s3-origins", "app.lan"], "not an origin"),
         (["set", "names", "lan"], "other machines below it"),
@@ -87,6 +88,7 @@ fn survive_everything() {
         ("shares", None),
         ("encrypted-disks", None),
         ("open-relays", None),
+        ("s3-region", None),
     ];
     assert_eq!(short, expected.map(|(key, number)| (Some(key), number)));
     let set: Vec<bool> = json.iter().map(|row| row["is_default"] == false).collect();

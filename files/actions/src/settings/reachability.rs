@@ -157,6 +157,7 @@ fn compare(setting: TextSetting, before: &str, after: &str) -> Consequences {
         | TextSetting::HookTargets
         | TextSetting::Registry
         | TextSetting::RegistryKey
+        | TextSetting::S3Region
         | TextSetting::S3Origins => Consequences::default(),
     }
 }

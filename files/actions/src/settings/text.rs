@@ -19,7 +19,7 @@ pub fn parse_text(setting: TextSetting, typed: &str) -> Result<String, Error> {
     let refuse = |why: &dyn Display| usage(format!("{}: {why}", setting.key()));
     let text = match setting.entry().value.form {
         _ if typed.trim().is_empty() => String::new(),
-        Form::Choice(_) => typed::plain(typed),
+        Form::Choice(_) | Form::Label => typed::plain(typed),
         Form::ClusterNames => domain::cluster_names(typed).map_err(|why| refuse(&why))?.join(","),
         Form::FloatingAddresses => {
             let addresses = floating_addresses(typed).map_err(|why| refuse(&why))?;

@@ -39,6 +39,7 @@ pub(crate) enum Endpoint {
     ShowAccessKey,
     ShowServers,
     ControlService,
+    SetConfig,
     SetQuota,
     GetQuota,
 }
@@ -93,6 +94,7 @@ impl Endpoint {
             ("GET", "info-service-account" | "info-access-key") => ShowAccessKey,
             ("GET", "info") => ShowServers,
             ("POST", "service") => ControlService,
+            ("PUT", "set-config-kv") => SetConfig,
             ("PUT", "set-bucket-quota") => SetQuota,
             ("GET", "get-bucket-quota") => GetQuota,
             _ => {
@@ -140,6 +142,7 @@ impl Endpoint {
             ListAccessKeys | ListAccessKeysByUser | ShowAccessKey => "admin:ListServiceAccounts",
             ShowServers => "admin:ServerInfo",
             ControlService => "admin:ServiceRestart",
+            SetConfig => "admin:ConfigUpdate",
             SetQuota => "admin:SetBucketQuota",
             GetQuota => "admin:GetBucketQuota",
         }

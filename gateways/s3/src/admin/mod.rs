@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //! - `endpoint`: the calls, and the action that each needs; `exchange`: their bodies and answers
-//! - `users`, `groups`, `policies`, `access_keys`, `cluster`: carry them out
+//! - `users`, `groups`, `policies`, `access_keys`, `cluster`, `config`: carry them out
 //!
 //! # Invariants
 //! - A call needs a key that owns everything, or a user. Every policy that limits the sender has to allow it, too, except that a
@@ -12,6 +12,7 @@
 
 mod access_keys;
 mod cluster;
+mod config;
 mod endpoint;
 mod exchange;
 mod groups;
@@ -68,6 +69,7 @@ pub(crate) async fn carry_out(
         ShowAccessKey => access_keys::show(exchange).await,
         ShowServers => cluster::show_servers(exchange).await,
         ControlService => cluster::control_service(exchange).await,
+        SetConfig => config::set(exchange, content).await,
         SetQuota => cluster::set_quota(exchange, content).await,
         GetQuota => cluster::show_quota(exchange).await,
     }

@@ -12,7 +12,7 @@ use gossamer_proto::v1::{List, Listed};
 
 use super::encoding::{Encoding, read_marker};
 use super::settings::owner;
-use super::{CONCURRENT_LOOKUPS, list_metadata};
+use super::{CONCURRENT_LOOKUPS, list_metadata, region};
 use crate::access::actions;
 use crate::access::limits::Authorizer;
 use crate::call::Call;
@@ -249,7 +249,7 @@ pub(crate) async fn buckets(gateway: &Gateway, call: &Call) -> Result<String, S3
         Some(0) => return Err(S3Error::invalid("max-buckets is at least 1")),
         most => most.map_or(usize::MAX, |most| most as usize),
     };
-    let region = call.query.value("bucket-region");
+    let wanted_region = call.query.value("bucket-region");
     let look_up = |name: String| async move {
         let settings = gateway.buckets.settings(&name).await;
         (name, settings)
@@ -260,7 +260,8 @@ pub(crate) async fn buckets(gateway: &Gateway, call: &Call) -> Result<String, S3
     let mut looked_up = stream::iter(names.into_iter().map(look_up)).buffered(CONCURRENT_LOOKUPS);
     while let Some((name, settings)) = looked_up.next().await {
         match settings {
-            Ok(settings) if region.is_some_and(|region| region != settings.region()) => {}
+            Ok(settings)
+                if wanted_region.is_some_and(|wanted| wanted != region::find(gateway, &settings)) => {}
             Ok(_) if found.len() >= most => {
                 next = found.last().map(|(last, _)| BASE64URL_NOPAD.encode(last.as_bytes()));
                 break;
@@ -276,7 +277,7 @@ pub(crate) async fn buckets(gateway: &Gateway, call: &Call) -> Result<String, S3
             for (name, settings) in &found {
                 xml.within("Bucket", |xml| {
                     xml.text("Name", name).text("CreationDate", iso_time(settings.made_ms));
-                    xml.text("BucketRegion", settings.region());
+                    xml.text("BucketRegion", region::find(gateway, settings));
                 });
             }
         });

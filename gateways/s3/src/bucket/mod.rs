@@ -5,7 +5,7 @@
 //! - `list`: objects in a bucket, and all buckets; `cors`: which web pages may use it; `settings`: requests about the other settings
 //! - `policy`, `block`: its policy and public access block; `unset`: settings that no bucket has; `encoding`: names in lists
 //! - `folders`: empty folders that become buckets; `list_metadata`: headers and tags in lists
-//! - `freshness`: when the cache of settings must not show
+//! - `freshness`: when the cache of settings must not show; `region`: the one that a bucket reports
 //!
 //! # What it does not guarantee
 //! - A bucket that is deleted on another machine may still accept objects here for two seconds. It then exists again, with default
@@ -21,6 +21,7 @@ pub(crate) mod list;
 mod list_metadata;
 pub(crate) mod make;
 pub(crate) mod policy;
+mod region;
 pub(crate) mod settings;
 pub(crate) mod unset;
 
@@ -48,8 +49,6 @@ use crate::overload::{Cached, Lookups};
 const CACHE_TTL: Duration = Duration::from_secs(2);
 /// Maximum number of buckets whose settings are cached.
 const MAX_CACHED_BUCKETS: usize = 1024;
-/// The region of buckets that were created without one.
-const DEFAULT_REGION: &str = "us-east-1";
 /// How many buckets' settings are read at a time, when many are needed.
 pub(crate) const CONCURRENT_LOOKUPS: usize = 32;
 
@@ -85,10 +84,6 @@ impl Settings {
     /// Whether versioning is enabled or suspended.
     pub(crate) fn is_versioned(&self) -> bool {
         self.versioning != Versioning::Off
-    }
-
-    pub(crate) fn region(&self) -> &str {
-        if self.location.is_empty() { DEFAULT_REGION } else { &self.location }
     }
 }
 

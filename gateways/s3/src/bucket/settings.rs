@@ -5,7 +5,7 @@ use gossamer_proto::v1;
 use gossamer_s3_policy::Acl;
 use hyper::{HeaderMap, Response, StatusCode};
 
-use super::Settings;
+use super::{Settings, region};
 use crate::acl;
 use crate::answer::{status, with_header};
 use crate::body::{Content, document};
@@ -20,12 +20,13 @@ use crate::xml::{self, Xml};
 /// Says that a bucket exists, and in which region.
 pub(crate) async fn head(gateway: &Gateway, call: &Call) -> Result<Response<Body>, S3Error> {
     let settings = gateway.buckets.settings(&call.bucket).await?;
-    Ok(with_header(status(StatusCode::OK), "x-amz-bucket-region", settings.region()))
+    Ok(with_header(status(StatusCode::OK), "x-amz-bucket-region", &region::find(gateway, &settings)))
 }
 
 pub(crate) async fn location(gateway: &Gateway, call: &Call) -> Result<String, S3Error> {
     let settings = gateway.buckets.settings(&call.bucket).await?;
-    Ok(Xml::document("LocationConstraint", true, |xml| xml.content(&settings.location)))
+    let location = region::find_location(gateway, &settings);
+    Ok(Xml::document("LocationConstraint", true, |xml| xml.content(&location)))
 }
 
 /// The list that a request gives the bucket or object: by a header, or else by a document.

@@ -95,3 +95,14 @@ async fn administration_is_no_upload() {
     main.ask("PUT /minio/admin/various/notes").gets(200).await;
     assert_eq!(main.read("minio?list-type=2").await.matches("<Key>").count(), 1);
 }
+
+#[tokio::test]
+async fn a_bucket_without_a_region_has_that_of_the_cluster() {
+    let (cluster, main) = Cluster::start().await;
+    let own = "<CreateBucketConfiguration><LocationConstraint>own-1</LocationConstraint></CreateBucketConfiguration>";
+    main.ask("PUT /trips").body(own).gets(200).await;
+    crate::policies::set(&cluster, gossamer_proto::setting::TextSetting::S3Region, "eu-1");
+    assert!(main.read("photos?location").await.contains(">eu-1<"));
+    assert_eq!(main.ask("HEAD /photos").gets(200).await.header("x-amz-bucket-region"), "eu-1");
+    assert_eq!(main.ask("GET /").gets(200).await.all("BucketRegion"), ["eu-1", "own-1"]);
+}
