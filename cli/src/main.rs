@@ -15,7 +15,7 @@
 //! - [`this_machine`]: what commands take from the servers on this machine
 //! - [`lookup`]: how names of machines are looked up; [`user_files`]: settings in the home folder
 //! - [`runtime`]: the threads; [`allocator`]: the memory; [`image_user`]: the user in a container without capabilities
-//! - [`image_command`]: shells and scripts as the command of a container
+//! - [`image_command`]: shells and scripts as the command of a container; [`restart`]: starts a server in MinIO mode again
 //!
 //! Without the feature `servers`, only the clients remain, and they also build for Windows (ADR 105).
 //!
@@ -52,6 +52,8 @@ mod look_alike;
 mod lookup;
 mod newer;
 mod question;
+#[cfg(feature = "servers")]
+mod restart;
 mod runtime;
 mod saved_login;
 mod show;
@@ -107,6 +109,12 @@ fn main() -> ExitCode {
         tell!("gossamer: cannot become the user who owns the data folder: {error}");
         return ExitCode::FAILURE;
     }
+    #[cfg(feature = "servers")]
+    let may_restart = restart::applies_to(&arguments.command);
+    #[cfg(feature = "servers")]
+    if may_restart && let Some(code) = restart::supervise_if_needed() {
+        return code;
+    }
     show::log::start(arguments.common.verbose, arguments.common.quiet);
     #[cfg(unix)]
     allow_files();
@@ -127,6 +135,8 @@ fn main() -> ExitCode {
     };
     let code = ended.inspect_err(Failure::tell).map_or_else(|failure| failure.code, |()| 0);
     show::flush();
+    #[cfg(feature = "servers")]
+    let code = if may_restart { restart::conclude(code) } else { code };
     ExitCode::from(code)
 }
 

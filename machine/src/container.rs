@@ -7,6 +7,7 @@
 
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown, symlink};
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::time::Duration;
 use std::{fs, io};
 
@@ -17,7 +18,7 @@ use rustix::process::{geteuid, getgroups};
 
 use crate::folders::disks;
 use crate::owner_only::STICKY_BIT;
-use crate::{Config, Error, Event, Machine, place};
+use crate::{Config, Error, Event, Machine, place, restart};
 
 /// Only the image has this folder. It belongs to the image's user, and everybody may write in it.
 const NOTES_DIR: &str = "/var/lib/gossamer-container";
@@ -30,6 +31,9 @@ const FIRST_OPEN_PORT_FILE: &str = "/proc/sys/net/ipv4/ip_unprivileged_port_star
 const OTHERS_MAY_ENTER: u32 = 0o001;
 /// How often a server checks that it may still use its data folder.
 const ACCESS_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The data folder, if the process has become its owner and could write in it then.
+static OWNED_DIR: OnceLock<PathBuf> = OnceLock::new();
 
 #[derive(Clone, Copy)]
 struct User {
@@ -70,15 +74,26 @@ impl User {
 
 /// Goes on as the owner of the data folder. If that is not possible, the user is told, and the server stays root.
 pub(crate) fn leave_root(machine: &Config) {
-    if let Some(of_image) = User::owner_of(NOTES_DIR).filter(|_| geteuid().is_root())
-        && let Err(error) = become_owner(machine, of_image)
-    {
+    let Some(of_image) = User::owner_of(NOTES_DIR).filter(|_| geteuid().is_root()) else { return };
+    if let Err(error) = become_owner(machine, of_image) {
         machine.events.send(Event::StaysRoot(error));
+    } else if !is_closed(&machine.dir) {
+        OWNED_DIR.get_or_init(|| machine.dir.clone());
     }
+    restart::tie_to_parent();
+}
+
+/// Whether the server may no longer write in the data folder whose owner it has become. Blocks.
+pub(crate) fn has_lost_access() -> bool {
+    OWNED_DIR.get().is_some_and(|dir| is_closed(dir))
+}
+
+fn is_closed(dir: &Path) -> bool {
+    access(dir, Access::WRITE_OK) == Err(Errno::ACCESS)
 }
 
 /// Resolves when a server in the image may no longer use its data folder, as after the `chown -R` of a job that starts beside it. It cannot
-/// become the new owner, but its next start does.
+/// become the new owner, but its next start does. In MinIO mode, [`restart`] sees to that.
 pub(crate) async fn notice_lost_access(dir: PathBuf) -> Error {
     if !is_in_image() {
         return std::future::pending().await;
@@ -86,7 +101,7 @@ pub(crate) async fn notice_lost_access(dir: PathBuf) -> Error {
     loop {
         tokio::time::sleep(ACCESS_CHECK_INTERVAL).await;
         let folder = dir.clone();
-        if World::real().blocking.run(move || access(folder, Access::WRITE_OK)).await == Err(Errno::ACCESS) {
+        if World::real().blocking.run(move || is_closed(&folder)).await {
             return Error::LostAccess(dir);
         }
     }

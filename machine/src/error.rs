@@ -69,10 +69,12 @@ pub enum Error {
     )]
     MinioData(PathBuf),
     #[error(
-        "the server may no longer write in {0}: its owner or mode has changed. Start the container again, and it \
-         runs as the new owner"
+        "the server may no longer write in {0}: its owner or mode has changed. At its next start, it runs as the \
+         new owner"
     )]
     LostAccess(PathBuf),
+    #[error("restarting, as an administrator has asked")]
+    Restart,
     #[error(
         "{0} has files, which would not be served: only an empty folder becomes a bucket. Move it away, and \
          upload the files with an S3 client"

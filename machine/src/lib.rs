@@ -14,7 +14,7 @@
 //! - `exposure`: ports, certificates, name and floating address for browsers and clients of S3 and MQTT
 //! - [`application`]: the name and addresses of an exclusive mount
 //! - [`backup`]: runs the backup jobs of this machine, and restores a cluster into its folder
-//! - [`notify`]: reports to systemd; [`hangup`]: reloads certificates
+//! - [`notify`]: reports to systemd; [`hangup`]: reloads certificates; [`restart`]: starts a server in MinIO mode again
 //! - [`minio`]: stands in for a MinIO server; `container`: user and health check in the image; [`step_down`]: its user, without capabilities
 //! - [`doctor`]: checks the folder, disks, ports and clock of this machine
 //! - [`relay`]: serves MQTT clients on a machine that stores no files
@@ -47,6 +47,7 @@ pub mod owner_only;
 pub mod place;
 pub mod provision;
 pub mod relay;
+pub mod restart;
 mod run;
 mod servers;
 pub mod step_down;

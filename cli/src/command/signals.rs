@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gossamer_machine::{hangup, notify};
+use gossamer_machine::{hangup, notify, restart};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
@@ -39,7 +39,11 @@ pub(super) async fn until_signal(
     notify::stopping();
     shutdown.cancel();
     tokio::select! {
-        ended = serving => ended?,
+        ended = serving => match ended {
+            // The signal wins over a request to restart.
+            Err(failure) if failure.code == restart::EXIT_CODE => {}
+            ended => ended?,
+        },
         _ = interrupt.recv() => return Err(Failure::new(INTERRUPTED, "stopped at once")),
         _ = terminate.recv() => return Err(Failure::new(FAILED, "stopped at once")),
         () = tokio::time::sleep(STOP_TIMEOUT) => {

@@ -35,6 +35,7 @@ impl From<gossamer_machine::Error> for Failure {
         match error {
             gossamer_machine::Error::Founding(FoundingError::ClusterExists { .. })
             | gossamer_machine::Error::NoRootUser => Failure::lines(code, error.to_string().lines()),
+            gossamer_machine::Error::Restart => Failure::new(gossamer_machine::restart::EXIT_CODE, error),
             _ => Failure::new(code, error),
         }
     }

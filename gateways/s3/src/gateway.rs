@@ -13,6 +13,7 @@ use gossamer_s3_policy::{Action, Verdict};
 use gossamer_world::World;
 use hyper::http::request::Parts;
 use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
 
 use crate::access::{Question, Subject, sender};
 use crate::address::KnownHosts;
@@ -49,6 +50,8 @@ pub(crate) struct Gateway {
     pub(crate) folders: OnceLock<BucketFolders>,
     /// Likewise.
     pub(crate) start_files: OnceLock<StartFiles>,
+    /// Cancelled when a request to restart is accepted.
+    pub(crate) restart: CancellationToken,
     pub(crate) hosts: KnownHosts,
     /// The host of the latest warning.
     pub(crate) ambiguous_host: watch::Sender<String>,
@@ -80,6 +83,7 @@ impl Gateway {
             buckets,
             folders: OnceLock::new(),
             start_files: OnceLock::new(),
+            restart: CancellationToken::new(),
             hosts,
             ambiguous_host: watch::Sender::default(),
             rechunk_jobs,

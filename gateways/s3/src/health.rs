@@ -48,6 +48,10 @@ impl Probe {
         if self == Probe::Live {
             return status(StatusCode::OK);
         }
+        // Whoever waits for the restart must not take this process for the next one.
+        if gateway.restart.is_cancelled() {
+            return status(StatusCode::SERVICE_UNAVAILABLE);
+        }
         let Ok(Ok(description)) = timeout(DESCRIBE_TIMEOUT, gateway.accounts.member().describe()).await
         else {
             return status(StatusCode::SERVICE_UNAVAILABLE);

@@ -100,6 +100,8 @@ pub const DAY: Duration = Duration::from_secs(24 * 3600);
 const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long the handshake of TLS may take. Its steps give way to requests, so in a burst the last handshakes wait for the first uploads.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(300);
+/// How long the gateway goes on after it has accepted a request to restart.
+const RESTART_DELAY: Duration = Duration::from_millis(200);
 
 /// The gateway of a machine. Its listener may be closed and replaced, while its connections and limits stay.
 pub struct Server {
@@ -139,9 +141,16 @@ impl Server {
         self.gateway.folders.get_or_init(|| folders).adopt_all(&self.gateway).await.map_err(AdoptError)
     }
 
-    /// Lets a request to restart fail once one of these files has changed. Those of the first call count.
-    pub fn note_start_files(&self, files: StartFiles) {
+    /// Accepts requests to restart, unless one of these files has changed: a restart of this machine would not put them into effect. Those of
+    /// the first call count.
+    pub fn allow_restart(&self, files: StartFiles) {
         self.gateway.start_files.get_or_init(|| files);
+    }
+
+    /// Resolves when a request to restart has been accepted, and its answer has had time to leave.
+    pub async fn wait_for_restart(&self) {
+        self.gateway.restart.cancelled().await;
+        tokio::time::sleep(RESTART_DELAY).await;
     }
 
     /// Lets everybody read MinIO's metrics.

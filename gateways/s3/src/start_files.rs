@@ -1,4 +1,5 @@
-//! The files that a server in MinIO mode has read at its start. MinIO reads them again when it is asked to restart, and this server does not.
+//! The files that a server in MinIO mode has read at its start. Only the first machine stores their values in the cluster, so
+//! restarting another one does not put a change into effect.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -23,7 +23,7 @@ use gossamer_proto::serving::exposure::Exposure;
 use gossamer_proto::setting::{OFF, ON, PLAIN_LAN, Setting, TLS_LAN, TextSetting};
 use gossamer_proto::transport::channel::Channels;
 use gossamer_proto::v1::{NodeReport, Role};
-use gossamer_s3::{Server, import};
+use gossamer_s3::{Server, StartFiles, import};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
@@ -165,7 +165,8 @@ impl Setup {
             None => {}
         }
         cluster.until_applied().await?;
-        gateway.note_start_files(self.mode.start_files.clone());
+        let is_first = self.duty == RootDuty::Set;
+        gateway.allow_restart(if is_first { StartFiles::default() } else { self.mode.start_files.clone() });
         if self.mode.has_public_metrics {
             gateway.publish_metrics();
         }

@@ -50,7 +50,7 @@ impl Gateway {
         })
     }
 
-    /// Serves until shutdown, whenever S3 is on. Content is read from the node `near` if possible.
+    /// Serves until shutdown, whenever S3 is on, or until a request to restart. Content is read from the node `near` if possible.
     pub(crate) async fn serve(
         self,
         client: ClientConfig,
@@ -68,8 +68,15 @@ impl Gateway {
             let setup = Box::pin(setup.run(client, &server, context.exposure.subscribe()));
             shutdown.run_until_cancelled(setup).await.transpose()?;
         }
-        self.listener.run(context, |bound, stop| Box::pin(server.serve(bound, stop)), shutdown).await;
-        Ok(())
+        let serving =
+            self.listener.run(context, |bound, stop| Box::pin(server.serve(bound, stop)), shutdown.clone());
+        let restarting = async {
+            let restart = shutdown.run_until_cancelled(server.wait_for_restart()).await;
+            shutdown.cancel();
+            restart
+        };
+        let ((), restart) = tokio::join!(serving, restarting);
+        restart.map_or(Ok(()), |()| Err(Error::Restart))
     }
 }
 

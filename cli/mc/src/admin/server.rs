@@ -71,7 +71,7 @@ pub(super) async fn configure(options: &Options, name: &str, words: &[String]) -
     options.confirm(&format!("Changed the settings of `{name}`."), json!({}))
 }
 
-/// Bitnami's job restarts the store at every run, in case it has changed a setting. If a restart is due, Gossamer answers with another error.
+/// Bitnami's job restarts the store at every run, in case it has changed a setting. Outside MinIO mode, Gossamer has no need for that.
 pub(super) async fn restart(options: &Options, Restart { alias, wait }: &Restart) -> Result<(), Failure> {
     let restart = request(Method::POST, "service").query("action", "restart").query("type", "2");
     let line = match Api::of(options, alias).await?.store.call(&restart).await {

@@ -69,7 +69,8 @@ fn variables_of_minio_replace_the_default_command() {
     assert!(seen.contains("files/") && seen.contains("`up` ignores MINIO_ROOT_PASSWORD"), "{seen}");
 }
 
-/// An init job gives the volume to another user, and then runs `mc` without naming it.
+/// Jobs run `mc` without naming it. One gives the volume to another user, and one changes a password that only root can read. The container
+/// serves on after each.
 #[test]
 fn jobs_beside_the_server() {
     if lacks(&[Need::Mount, Need::Program("setpriv")]) {
@@ -77,16 +78,22 @@ fn jobs_beside_the_server() {
     }
     let Some(lab) = Lab::start(1) else { return };
     let serve = r#"
-        export MINIO_ROOT_USER=app MINIO_ROOT_PASSWORD=sixteen-or-more-letters
-        export MC_HOST_store=http://app:$MINIO_ROOT_PASSWORD@127.0.0.1:9000
-        timeout 60 gossamer server /var/lib/objects 2>/var/lib/log &
+        export MINIO_ROOT_USER=app MINIO_ROOT_PASSWORD_FILE=/var/lib/password
+        export MC_HOST_store=http://app:sixteen-or-more-letters@127.0.0.1:9000
+        export MC_HOST_next=http://app:the-next-long-password@127.0.0.1:9000
+        echo sixteen-or-more-letters | install -m 600 /dev/stdin /var/lib/password
+        gossamer server /var/lib/objects >&2 &
         timeout 60 gossamer ready store >&2 && gossamer mb store/files >&2
         chown -R 1001:1001 /var/lib/objects
-        wait $! || echo "ended with $?"
-        gossamer server /var/lib/objects >&2 &
-        timeout 60 gossamer ready store >&2 && gossamer ls store
+        timeout 60 sh -c 'until [ "$(stat -c %u $HOME/health)" = 1001 ]; do sleep 0.1; done'
+        timeout 60 gossamer ready store >&2
+        head -c 3000000 /dev/urandom | gossamer pipe store/files/large >&2
+        echo the-next-long-password >/var/lib/password
+        timeout 60 gossamer admin service restart --wait store >&2
+        gossamer ls store || echo refused
+        gossamer ls next/files
         kill $! && wait $!
     "#;
     let seen = lab.run("h1", &["sh", "-c", &format!("{IMAGE}{serve}")]).ok().text();
-    assert!(seen.contains("ended with 1\n") && seen.contains("files/"), "{seen}");
+    assert!(seen.starts_with("refused\n") && seen.contains("large"), "{seen}");
 }

@@ -121,15 +121,12 @@ fn user_of_an_init_job() {
     let password = home.join("password");
     fs::write(&password, "secret of root").unwrap();
     fs::write(home.join("closed"), CLOSED).unwrap();
-    let start_server = || {
-        start(
-            &lab,
-            "h1",
-            &[("MINIO_ROOT_USER", "root"), ("MINIO_ROOT_PASSWORD_FILE", password.to_str().unwrap())],
-        );
-        first_answer(|| ask(&lab, &format!("{S3}/minio/health/live"), &[]));
-    };
-    start_server();
+    start(
+        &lab,
+        "h1",
+        &[("MINIO_ROOT_USER", "root"), ("MINIO_ROOT_PASSWORD_FILE", password.to_str().unwrap())],
+    );
+    first_answer(|| ask(&lab, &format!("{S3}/minio/health/live"), &[]));
     run(&format!(
         "mc alias set store {S3} root 'secret of root'
          printf 'App\\n{PASSWORD}\\n' | mc admin user add store
@@ -148,13 +145,10 @@ fn user_of_an_init_job() {
          mc alias set job {S3} of-root 'a third one'
          mc anonymous set-json closed store/files
          echo secret | mc pipe store/files/closed
-         mc admin service restart store
          echo 'next secret of root' >password
-         mc admin service restart store 2>&1 | grep 'ERROR.*password has changed'"
+         timeout 60 mc admin service restart --wait store"
     ));
     assert_eq!(sign_in(&lab, PASSWORD), 401);
-    lab.end("h1");
-    start_server();
     let read = |path| signed(&lab, PASSWORD, &format!("{S3}/{path}"), &[]);
     assert_eq!(["files/a", "files", "files/closed"].map(read), [200, 403, 403]);
     run("mc cat job/files/closed | grep secret; ! mc cat store/files/a");

@@ -59,20 +59,29 @@ fn describe_server(node: &NodeState) -> Option<Value> {
     }))
 }
 
-/// Never restarts the server. Clients take `NotImplemented` to mean that there is no need, so a restart that is due gets another error.
+/// Restarts this machine, in MinIO mode. Clients take `NotImplemented` to mean that there is no need, so a restart that would not put a
+/// changed file into effect gets another error.
 pub(super) async fn control_service(exchange: Exchange<'_>) -> Answer {
-    let files = exchange.gateway.start_files.get().cloned().unwrap_or_default();
-    Err(match exchange.gateway.world.blocking.run(move || files.find_changed()).await {
-        Some(path) => S3Error::new(
-            StatusCode::CONFLICT,
-            "XMinioAdminRestartNeeded",
-            format!(
-                "{} has changed, and is read only at the start: restart the container or the service",
-                path.display()
-            ),
-        ),
-        None => S3Error::unsupported("restarts or stops on request"),
-    })
+    let Exchange { gateway, call, .. } = exchange;
+    let Some(files) = gateway.start_files.get().cloned() else {
+        return Err(S3Error::unsupported("restarts on request, except in MinIO mode"));
+    };
+    if exchange.parameter("action")? != "restart" {
+        return Err(S3Error::unsupported("such action for `mc admin service`, only restart"));
+    }
+    if let Some(path) = gateway.world.blocking.run(move || files.find_changed()).await {
+        let why = format!(
+            "{} has changed, and only the first machine stores its values: restart the containers or services",
+            path.display()
+        );
+        return Err(S3Error::new(StatusCode::CONFLICT, "XMinioAdminRestartNeeded", why));
+    }
+    let is_dry_run = call.query.get("dry-run") == Some("true");
+    if !is_dry_run {
+        gateway.restart.cancel();
+    }
+    let results = json!([{ "host": gateway.world.host_name() }]);
+    Ok(plain(&json!({ "action": "restart", "dryRun": is_dry_run, "results": results })))
 }
 
 pub(super) async fn set_quota(exchange: Exchange<'_>, content: Content) -> Answer {
