@@ -1,12 +1,16 @@
 //! The arguments of `mc`.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand};
 use gossamer_terminal::local_copy::{Following, Keeping};
 
 use super::admin::args::{Admin, Quota};
 use super::canned::Access;
+
+/// S3 refuses a URL that is valid for longer.
+const MAX_SHARE_TIME: Duration = Duration::from_secs(7 * 24 * 3600);
 
 /// Gossamer's small mc: the commands of MinIO's client for health checks and init jobs
 #[derive(Parser)]
@@ -97,6 +101,9 @@ pub(super) enum Command {
     Pipe { path: String },
     /// Remove objects
     Rm(Rm),
+    /// Let somebody without a key download or upload for a while
+    #[command(subcommand)]
+    Share(Share),
     /// Manage users, policies and keys
     #[command(subcommand)]
     Admin(Admin),
@@ -197,6 +204,38 @@ pub(super) struct Rm {
     /// Confirm --recursive
     #[arg(long)]
     force: bool,
+}
+
+#[derive(Subcommand)]
+pub(super) enum Share {
+    /// Print signed URLs
+    Download(Sharing),
+    /// Print a command for curl
+    Upload {
+        #[command(flatten)]
+        sharing: Sharing,
+        /// Allow only this type
+        #[arg(long, short = 'T', value_name = "TYPE")]
+        content_type: Option<String>,
+    },
+}
+
+#[derive(Args)]
+pub(super) struct Sharing {
+    #[arg(required = true)]
+    pub(super) paths: Vec<String>,
+    /// Share everything below a folder
+    #[arg(long, short)]
+    pub(super) recursive: bool,
+    /// How long it works
+    #[arg(long, short = 'E', default_value = "168h", value_parser = read_share_time)]
+    pub(super) expire: Duration,
+}
+
+fn read_share_time(typed: &str) -> Result<Duration, &'static str> {
+    let time = humantime::parse_duration(typed).ok();
+    time.filter(|time| (Duration::from_secs(1)..=MAX_SHARE_TIME).contains(time))
+        .ok_or("write a time from 1s to 168h")
 }
 
 #[derive(Subcommand)]

@@ -2,7 +2,8 @@
 //!
 //! # Layout
 //! - [`args`]: the arguments; [`alias`]: the names of stores; [`place`]: what a path stands for; [`local`]: the local side of a copy
-//! - [`health`], [`bucket`], [`anonymous`], [`lifecycle`], [`list`], [`copy`], [`remove`]: the commands; [`canned`]: the usual policies
+//! - [`health`], [`bucket`], [`anonymous`], [`lifecycle`], [`list`], [`copy`], [`remove`], [`share`]: the commands
+//! - [`canned`]: the usual policies
 //!
 //! # Invariants
 //! - As with MinIO's client, every failure exits with 1, and a path that does not begin with an alias is local.
@@ -25,6 +26,7 @@ mod list;
 mod local;
 mod place;
 mod remove;
+mod share;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
@@ -34,7 +36,7 @@ use gossamer_terminal::{stdout, tell_safe};
 use gossamer_world::workers;
 use serde_json::{Value, json};
 
-use self::args::{Arguments, Command, Config, Options};
+use self::args::{Arguments, Command, Config, Options, Share};
 use self::failure::{Failure, failed, unless_closed};
 
 /// Whether the arguments of a container are for `mc`, the entry point of the image of MinIO's client. A command that both programs have is
@@ -110,6 +112,16 @@ async fn run(options: &Options, command: Command) -> Result<(), Failure> {
         Command::Mirror(mirror) => copy::mirror(options, &mirror).await,
         Command::Cat { paths } => each(options, &paths, async |path| copy::cat(options, path).await).await,
         Command::Pipe { path } => copy::pipe(options, &path).await,
+        Command::Share(Share::Download(sharing)) => {
+            each(options, &sharing.paths, async |path| share::download(options, &sharing, path).await).await
+        }
+        Command::Share(Share::Upload { sharing, content_type }) => {
+            let content_type = content_type.as_deref();
+            each(options, &sharing.paths, async |path| {
+                share::upload(options, &sharing, content_type, path).await
+            })
+            .await
+        }
         Command::Other(words) => Err(missing(&words[0])),
     }
 }
@@ -136,10 +148,9 @@ fn missing(command: &str) -> Failure {
         "admin trace" | "admin logs" => "`gossamer audit` shows who changed what",
         "event" => "`gossamer hook` reports changes",
         "replicate" | "admin replicate" => "`gossamer mirror` copies to another cluster",
-        "share" => "`gossamer link` shares a file",
         "encrypt" | "admin kms" => "Gossamer has no server-side encryption",
         "du" | "get" | "mv" | "put" | "undo" | "watch" => &format!("use `gossamer {command}`"),
-        _ => "see `mc --help` and `gossamer --help`",
+        _ => "use MinIO's own mc, or see `gossamer --help`",
     };
     failed(format!("Gossamer's small mc has no command `{command}`; {instead}"))
 }

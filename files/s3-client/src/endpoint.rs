@@ -53,6 +53,11 @@ impl Endpoint {
         Ok((Endpoint(url.origin().ascii_serialization()), credentials))
     }
 
+    /// Host and port, as the header `host` has them.
+    pub(crate) fn authority(&self) -> &str {
+        self.0.split_once("://").map_or("", |(_, authority)| authority)
+    }
+
     pub(crate) fn is_encrypted(&self) -> bool {
         self.0.starts_with("https:")
     }

@@ -1,7 +1,7 @@
 //! A small client of any S3 store, for backups, `gossamer import` and `mc`. `object_store` signs its requests, and `reqwest` sends them.
 //!
 //! # Layout
-//! - `endpoint`: the address of a store, and a key for it; `request`: what is asked; `store`: signs and repeats it
+//! - `endpoint`: the address of a store, and a key for it; `request`: what is asked; `store`: signs and repeats it; `presign`: signs for others
 //! - `transport`: HTTP, TLS and timeouts; `pace`: the rate of uploads, and the pauses between attempts
 //! - `list`: buckets, objects and versions; `download`, `upload`: content; [`xml`]: documents; `error`: what can fail
 //!
@@ -18,6 +18,7 @@ mod endpoint;
 mod error;
 mod list;
 mod pace;
+mod presign;
 mod request;
 mod store;
 #[cfg(test)]
@@ -31,6 +32,7 @@ pub use endpoint::{Credentials, Endpoint, EndpointError};
 pub use error::{Code, Error, Flaw, Outage, Refusal};
 pub use list::{Entry, EntryKind, Listing};
 pub use pace::{Pacer, Patience};
+pub use presign::{FormKeys, Presigner};
 pub use request::Request;
 pub use reqwest::header::HeaderMap;
 pub use reqwest::{Method, StatusCode, Url};

@@ -15,8 +15,8 @@ const RESERVED_IN_PATH: &AsciiSet = &RESERVED.remove(b'/');
 #[derive(Clone, Debug)]
 pub struct Request {
     pub(crate) method: Method,
-    path: String,
-    query: Vec<String>,
+    pub(crate) path: String,
+    pub(crate) query: Vec<String>,
     pub(crate) headers: Vec<(&'static str, String)>,
     pub(crate) body: Bytes,
     /// That of the body, if it is known already.

@@ -98,6 +98,11 @@ impl Store {
         &self.transport.endpoint
     }
 
+    /// The region for which requests are signed. It changes when the store names another one.
+    pub fn region(&self) -> String {
+        self.region.lock().clone()
+    }
+
     /// Sends a request, and returns the document in its answer.
     pub async fn call(&self, request: &Request) -> Result<Bytes, Error> {
         self.repeat(|| async { self.document(self.attempt(request).await?).await }).await
