@@ -18,6 +18,10 @@ use super::failed;
 use crate::failure::Failure;
 
 const FILE: &str = "config.json";
+/// The value of `MC_CONFIG_DIR` in the image, as in that of MinIO's server.
+const IMAGE_FOLDER: &str = "/tmp/.mc";
+/// Where the images of MinIO's and Bitnami's clients have their aliases.
+const CLIENT_IMAGE_FOLDERS: [&str; 2] = ["/root/.mc", "/.mc"];
 /// Many init jobs start together with their server, and do not wait for it.
 const PATIENCE: Patience = Patience::Time(Duration::from_secs(5));
 
@@ -70,7 +74,11 @@ pub(super) fn find(options: &Options, name: &str) -> Result<Option<Config>, Fail
             .config(options)
             .map(Some)
             .map_err(|failure| failed(format!("{variable}: {failure}"))),
-        Err(_) => load(&folder(options)?)?.aliases.get(name).map(|host| host.config(options)).transpose(),
+        Err(_) => load(&folder(options.config_dir.as_deref())?)?
+            .aliases
+            .get(name)
+            .map(|host| host.config(options))
+            .transpose(),
     }
 }
 
@@ -96,7 +104,7 @@ pub(super) async fn run(options: &Options, action: Alias) -> Result<(), Failure>
             options.confirm(&format!("Removed the alias `{name}`."), json!({"alias": name}))
         }
         Alias::List { name } => {
-            let mut aliases = load(&folder(options)?)?.aliases;
+            let mut aliases = load(&folder(options.config_dir.as_deref())?)?.aliases;
             if let Some(name) = name {
                 aliases = [aliases.remove_entry(&name).ok_or_else(|| unknown(&name))?].into();
             }
@@ -146,10 +154,28 @@ fn ask(prompt: &str) -> Result<String, Failure> {
     Ok(io::stdin().lines().next().transpose().map_err(failed)?.unwrap_or_default())
 }
 
-fn folder(options: &Options) -> Result<PathBuf, Failure> {
+/// Whether somebody has saved this alias. `given` is the folder that an option or a variable names.
+pub(super) fn is_saved(given: Option<&Path>, name: &str) -> bool {
+    let Ok(folder) = folder(given) else { return false };
+    folder.join(FILE).exists() && load(&folder).is_ok_and(|saved| saved.aliases.contains_key(name))
+}
+
+/// The folder that a container for another image of `mc` has mounted, or that its script has created.
+fn find_prepared_folder() -> Option<PathBuf> {
+    let at_home = std::env::home_dir().map(|home| home.join(".mc"));
+    let mut usual = at_home.into_iter().chain(CLIENT_IMAGE_FOLDERS.map(PathBuf::from));
+    usual.find(|folder| access(folder.as_path(), Access::EXEC_OK).is_ok())
+}
+
+fn folder(given: Option<&Path>) -> Result<PathBuf, Failure> {
+    if given.is_some_and(|given| given == Path::new(IMAGE_FOLDER) && !given.exists())
+        && let Some(prepared) = find_prepared_folder()
+    {
+        return Ok(prepared);
+    }
     let is_usable = |home: &PathBuf| home.join(".mc").exists() || access(home, Access::WRITE_OK).is_ok();
     if let Some(folder) =
-        options.config_dir.clone().or_else(|| Some(std::env::home_dir().filter(is_usable)?.join(".mc")))
+        given.map(Path::to_owned).or_else(|| Some(std::env::home_dir().filter(is_usable)?.join(".mc")))
     {
         return Ok(folder);
     }
@@ -177,7 +203,7 @@ fn load(folder: &Path) -> Result<Saved, Failure> {
 
 /// Replaces the file in one step, because a health check may read it at any time.
 fn change<T>(options: &Options, change: impl FnOnce(&mut Saved) -> T) -> Result<T, Failure> {
-    let folder = folder(options)?;
+    let folder = folder(options.config_dir.as_deref())?;
     let unwritable = |error: io::Error| {
         failed(format!("{}: {error}; MC_CONFIG_DIR names another folder", folder.display()))
     };

@@ -3,7 +3,7 @@
 //! # Layout
 //! - [`args`]: the arguments; [`alias`]: the names of stores; [`place`]: what a path stands for; [`local`]: the local side of a copy
 //! - [`health`], [`bucket`], [`anonymous`], [`lifecycle`], [`list`], [`copy`], [`remove`], [`share`]: the commands
-//! - [`canned`]: the usual policies
+//! - [`canned`]: the usual policies; [`entry_point`]: which commands of a container are for `mc`
 //!
 //! # Invariants
 //! - As with MinIO's client, every failure exits with 1, and a path that does not begin with an alias is local.
@@ -19,6 +19,7 @@ mod args;
 mod bucket;
 pub mod canned;
 mod copy;
+mod entry_point;
 mod failure;
 mod health;
 mod lifecycle;
@@ -31,29 +32,14 @@ mod share;
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use clap::{CommandFactory, Parser};
+use clap::Parser;
 use gossamer_terminal::{stdout, tell_safe};
 use gossamer_world::workers;
 use serde_json::{Value, json};
 
 use self::args::{Arguments, Command, Config, Options, Share};
+pub use self::entry_point::is_meant;
 use self::failure::{Failure, failed, unless_closed};
-
-/// Whether the arguments of a container are for `mc`, the entry point of the image of MinIO's client. A command that both programs have is
-/// for `mc` if it names an alias of the environment. `is_ours` tells the commands of `gossamer`.
-pub fn is_meant(arguments: &[OsString], is_ours: impl Fn(&str) -> bool) -> bool {
-    // After any other option, the next word may be its value.
-    let is_flag = |word: &&str| ["--json", "--insecure", "--quiet", "-q"].contains(word);
-    let mut words = arguments.iter().filter_map(|word| word.to_str()).skip_while(is_flag);
-    let Some(command) = words.next().filter(|word| Arguments::command().find_subcommand(word).is_some())
-    else {
-        return false;
-    };
-    let names_alias = |word: &str| {
-        std::env::var_os(format!("MC_HOST_{}", word.split('/').next().unwrap_or(word))).is_some()
-    };
-    !is_ours(command) || words.any(names_alias)
-}
 
 /// Runs `mc` with these arguments, which do not include the program's name.
 pub fn main(arguments: Vec<OsString>) -> ExitCode {

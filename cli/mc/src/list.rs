@@ -4,6 +4,7 @@ use futures_util::TryStreamExt;
 use gossamer_actions::text::size;
 use gossamer_proto::input::date;
 use gossamer_s3_client::{Entry, EntryKind, Listing, Store};
+use gossamer_terminal::tell;
 use serde_json::json;
 
 use super::args::{Ls, Options};
@@ -19,6 +20,11 @@ pub(super) async fn ls(options: &Options, ls: &Ls, path: &str) -> Result<(), Fai
     let place = Place::of(options, path).await?;
     let mut entries = match &place {
         Place::Remote(remote) => remote.entries(&remote.prefix().await?, listing),
+        // MinIO's client takes it for a prefix. Scripts wait with `until mc ls NAME` before they set that alias.
+        Place::Local(local) if !path.contains('/') && !local.exists() => {
+            tell!("mc: `{path}` is neither an alias nor a local file");
+            return Ok(());
+        }
         Place::Local(local) if !local.is_dir() => return stat(options, path).await,
         Place::Local(_) => place.entries(listing)?,
     };

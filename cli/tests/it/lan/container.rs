@@ -80,7 +80,6 @@ fn jobs_beside_the_server() {
     let serve = r#"
         export MINIO_ROOT_USER=app MINIO_ROOT_PASSWORD_FILE=/var/lib/password
         export MC_HOST_store=http://app:sixteen-or-more-letters@127.0.0.1:9000
-        export MC_HOST_next=http://app:the-next-long-password@127.0.0.1:9000
         echo sixteen-or-more-letters | install -m 600 /dev/stdin /var/lib/password
         gossamer server /var/lib/objects >&2 &
         timeout 60 gossamer ready store >&2 && gossamer mb store/files >&2
@@ -91,7 +90,10 @@ fn jobs_beside_the_server() {
         echo the-next-long-password >/var/lib/password
         timeout 60 gossamer admin service restart --wait store >&2
         gossamer ls store || echo refused
-        gossamer ls next/files
+        mount -t tmpfs tmpfs /tmp && mkdir $HOME/.mc && export MC_CONFIG_DIR=/tmp/.mc
+        gossamer config host add saved http://127.0.0.1:9000 app the-next-long-password >&2
+        test -f $HOME/.mc/config.json
+        unshare --pid --fork gossamer ls saved/files
         kill $! && wait $!
     "#;
     let seen = lab.run("h1", &["sh", "-c", &format!("{IMAGE}{serve}")]).ok().text();

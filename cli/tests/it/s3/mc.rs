@@ -9,6 +9,8 @@ use crate::program::PROGRAM;
 /// Lines of a shell, with the exit codes that scripts expect of them.
 const SCRIPT: &[(i32, &str)] = &[
     (1, "mc ready m"),
+    (0, "mc ls m"),
+    (1, "mc ls m/one"),
     (1, "mc alias set m $URL $ID wrong-secret"),
     (1, "mc alias list m"),
     (0, "mc alias set --api S3v4 unchecked $URL $ID -wrong-secret && mc alias rm unchecked"),
