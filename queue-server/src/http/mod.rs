@@ -159,7 +159,8 @@ async fn answer(context: &ConnectionContext<'_>, request: Request<Incoming>) -> 
     let server = context.server;
     let path = request.uri().path().to_owned();
     let (status, kind, text) = match path.as_str() {
-        "/healthz" => (StatusCode::OK, "text/plain", "ok\n".to_owned()),
+        // Compose files also ask MinIO's console for this path.
+        "/healthz" | "/minio/health/live" => (StatusCode::OK, "text/plain", "ok\n".to_owned()),
         "/readyz" => {
             let (status, text) = ready::answer(&Health::of(&server.describe()), request.uri().query());
             (status, "text/plain", text)

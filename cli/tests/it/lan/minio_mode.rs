@@ -63,6 +63,7 @@ fn one_server() {
     {
         assert_eq!(ask(&lab, &format!("{S3}/minio/health/{name}"), &["-I"]), status, "{name}");
     }
+    assert_eq!(ask(&lab, &format!("{PAGE}/minio/health/live"), &[]), 200);
     assert_eq!(request("GET", "minio/health/live"), 404, "signed, it is an object");
     assert_eq!(
         ["app", "app", "log"].map(|bucket| request("PUT", bucket)),
