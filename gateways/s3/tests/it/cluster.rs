@@ -1,6 +1,7 @@
 //! A cluster with a token, of one node, one queue server and one gateway.
 
 use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
 use std::time::Duration;
 
 use gossamer_client::{Client, Config as ClientConfig};
@@ -35,6 +36,7 @@ pub(crate) struct Cluster {
     pub(crate) client: Client,
     /// The settings as the machine knows them.
     pub(crate) exposure: watch::Sender<Exposure>,
+    pub(crate) server: Arc<gossamer_s3::Server>,
     token: Token,
     gateway: SocketAddr,
     _shutdown: DropGuard,
@@ -96,7 +98,9 @@ impl Cluster {
         let client = Client::new(config.clone()).unwrap();
         let (exposure, stop) = (watch::Sender::default(), shutdown.clone());
         let server = gossamer_s3::Server::new(config, local_port, None, exposure.subscribe(), day).unwrap();
-        tokio::spawn(async move { server.serve(s3, stop).await });
+        let server = Arc::new(server);
+        let serving = server.clone();
+        tokio::spawn(async move { serving.serve(s3, stop).await });
         client.configure_level(level::Wish::Now).await.unwrap();
         wait("the highest level", async || {
             let nodes = client.describe().await.map(|all| all.nodes).unwrap_or_default();
@@ -107,7 +111,7 @@ impl Cluster {
         client.configure_text(TextSetting::S3PublicAcls, ON).await.unwrap();
 
         let cluster =
-            Cluster { client, exposure, token, gateway, _shutdown: shutdown.drop_guard(), _dir: dir };
+            Cluster { client, exposure, server, token, gateway, _shutdown: shutdown.drop_guard(), _dir: dir };
         let main = cluster.key("main", EVERYTHING, Rights::OWN).await;
         main.ask("PUT /photos").gets(200).await;
         main.ask("PUT /photos/a").body("first").gets(200).await;

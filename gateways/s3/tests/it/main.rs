@@ -10,6 +10,7 @@ mod forms;
 mod lifecycle;
 mod locks;
 mod metrics;
+mod minio_mode;
 mod objects;
 mod policies;
 mod program;

@@ -39,6 +39,8 @@ pub(crate) struct Request {
     pub(crate) scope: String,
     /// A header that is signed, and lost on the way.
     pub(crate) lost: &'static str,
+    /// A header that is added after signing.
+    added: Option<(&'static str, &'static str)>,
     is_presigned: bool,
 }
 
@@ -67,6 +69,7 @@ impl Program {
             scope: format!("{}/us-east-1/s3/aws4_request", &time[..8]),
             time,
             lost: "",
+            added: None,
             is_presigned: false,
         }
     }
@@ -122,6 +125,10 @@ impl Request {
         self.parameter("versionId", id)
     }
 
+    pub(crate) fn with_unsigned(self, header: &'static str, value: &'static str) -> Self {
+        Request { added: Some((header, value)), ..self }
+    }
+
     /// Puts the signature into the URL.
     pub(crate) fn presigned(self) -> Self {
         Request { is_presigned: true, ..self }
@@ -146,6 +153,7 @@ impl Request {
             self = self.signed(&id, &secret);
         }
         self.headers.remove(self.lost);
+        self.headers.extend(self.added.map(|(name, value)| (name.to_owned(), value.to_owned())));
         self.headers.entry("content-length".to_owned()).or_insert_with(|| self.body.len().to_string());
         let (Request { method, path, body, .. }, query, headers) =
             (&self, self.query(), self.headers("\r\n"));
