@@ -9,7 +9,7 @@
 //! - [`env_file`]: files that set variables; [`user_file`]: the user's own files, on Linux and Windows
 //! - [`pending`]: file calls that have not returned; [`detachable`]: a disk whose calls can be given up
 //! - [`mounts`]: what is mounted where, according to the system; [`encryption`]: whether it encrypts a folder
-//! - [`redundancy`]: the disks and arrays below a folder
+//! - [`redundancy`]: the disks and arrays below a folder; [`cgroup`]: the memory limit of the process
 //! - [`clock`]: the wall clock; monotonic time is `tokio::time`, which a simulation already controls
 //! - `host_name`: the name of the machine
 //! - [`random`]: unpredictable bytes
@@ -28,6 +28,8 @@
 
 pub mod alerts;
 pub mod blocking;
+#[cfg(unix)]
+pub mod cgroup;
 pub mod clock;
 pub mod detachable;
 pub mod disk;

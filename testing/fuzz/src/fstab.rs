@@ -4,9 +4,11 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Component, Path, PathBuf};
 
+use gossamer_world::cgroup::list_limit_files;
 use gossamer_world::mounts::{encrypted_volume, escaped, missing, mounted, unescaped, wanted};
 
-/// The input is parsed as fstab, crypttab and mountinfo. It is also split into names, which are written in both formats and read back.
+/// The input is parsed as fstab, crypttab, mountinfo and the cgroups of a process. It is also split into names, which are written as fstab
+/// and mountinfo, and read back.
 pub fn run(bytes: &[u8]) {
     let (wanted_there, mounted_there) = (wanted(bytes), mounted(bytes));
     for path in wanted_there.iter().chain(&mounted_there) {
@@ -20,6 +22,10 @@ pub fn run(bytes: &[u8]) {
             assert!(folder.starts_with(disk) && wanted_there.iter().any(|wanted| wanted == disk));
             assert!(!mounted_there.iter().any(|mounted| mounted == disk), "{disk:?} is mounted");
         }
+    }
+    let cgroup_mounts = b"1 0 0:1 / /v1 rw - cgroup none rw\n2 0 0:2 /a /v2 rw - cgroup2 none rw\n";
+    for file in list_limit_files(bytes, cgroup_mounts) {
+        assert!(file.starts_with("/v1") || file.starts_with("/v2"), "{file:?}");
     }
     let names = || bytes.split(|byte| *byte == 0).filter(|name| !name.is_empty());
     let expected: Vec<PathBuf> =
