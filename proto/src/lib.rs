@@ -2,8 +2,8 @@
 //!
 //! # Layout
 //! - [`v1`]: messages and services, which protox generates from `wire/*.proto`
-//! - [`limits`], [`name`], [`hash`], [`chunk_list`], [`hex()`], [`unhex`], [`setting`], [`rights`], [`login`], [`subscription`], [`level`]: from
-//!   the crate `records`, which needs no network
+//! - [`limits`], [`budget`], [`name`], [`hash`], [`chunk_list`], [`hex()`], [`unhex`], [`setting`], [`rights`], [`login`],
+//!   [`subscription`], [`level`]: from the crate `records`, which needs no network
 //! - [`task`]: what a client asks for: the table of all kinds, and how a task is decoded
 //! - [`trace`]: request ids, and the log lines that have them
 //! - [`transport`]: connections and their protocols; [`identity`]: tokens and keys of machines
@@ -30,9 +30,9 @@ pub mod trace;
 pub mod transport;
 
 pub use gossamer_records::{
-    alert, chunk_list, group, hard_link, hash, hex, history, level, limits, link, login, mount, name, object,
-    partner, password, patch, placement, provider, quota, reservation, rights, save, setting, share, size,
-    subscription, transaction, unhex, user,
+    alert, budget, chunk_list, group, hard_link, hash, hex, history, level, limits, link, login, mount, name,
+    object, partner, password, patch, placement, provider, quota, reservation, rights, save, setting, share,
+    size, subscription, transaction, unhex, user,
 };
 pub use transport::proof::Protocol;
 

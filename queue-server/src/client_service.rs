@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use gossamer_proto::limits::{BEAT, MESSAGE_BYTES, QUEUE_BYTES, REQUEST_BYTES};
+use gossamer_proto::budget::Budget;
+use gossamer_proto::limits::{BEAT, MESSAGE_BYTES, QUEUE_BYTES};
 use gossamer_proto::rights::{ANONYMOUS, GUESTS, MEMBER};
 use gossamer_proto::serving::source::Source;
 use gossamer_proto::trace::{self, Event, RequestIds};
@@ -10,6 +11,7 @@ use gossamer_proto::transport::channel::{EPOCH_BESIDE_HEADER, EPOCH_HEADER};
 use gossamer_proto::transport::listener::{Origin, TokenState};
 use gossamer_proto::v1::door_server::{Door, DoorServer};
 use gossamer_proto::v1::{self, Answer, Code, DescribeRequest, Description, Failure, Request};
+use gossamer_world::cgroup::memory_limit;
 use tokio::time::{Duration, Instant, sleep};
 use tonic::{Response, Status, Streaming};
 
@@ -36,7 +38,7 @@ impl ClientService {
         let service = DoorServer::new(ClientService(server))
             .max_decoding_message_size(MESSAGE_BYTES)
             .max_encoding_message_size(MESSAGE_BYTES);
-        Counted::new(service, REQUEST_BYTES)
+        Counted::new(service, Budget::within(memory_limit()).request_bytes)
     }
 }
 

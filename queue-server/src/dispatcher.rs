@@ -8,10 +8,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use gossamer_proto::budget::Budget;
 use gossamer_proto::identity::machine_key::PublicKey;
 use gossamer_proto::identity::trust::Guests;
-use gossamer_proto::limits::{LEADER_CREDITS, LEASE, QUEUE_BYTES, QUEUE_ITEMS, READ_CREDITS, UNREAD_BYTES};
+use gossamer_proto::limits::{LEADER_CREDITS, LEASE, QUEUE_BYTES, QUEUE_ITEMS, READ_CREDITS};
 use gossamer_proto::v1::{self, Answer, Directory, Failure, FromNode, Hello, ToNode, from_node, to_node};
+use gossamer_world::cgroup::memory_limit;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
@@ -46,6 +48,7 @@ pub(crate) struct DispatcherState {
     clients: BTreeMap<ClientId, Outbox<Answer>>,
     /// An upper bound on the bytes of answers that clients have not read yet. The exact sum is computed only when this exceeds the limit.
     unread: usize,
+    max_unread: usize,
     witness: Option<Arc<dyn Witness>>,
     guests: Guests,
     access: watch::Sender<Option<v1::Access>>,
@@ -70,6 +73,7 @@ impl Dispatcher {
             sessions: BTreeMap::new(),
             clients: BTreeMap::new(),
             unread: 0,
+            max_unread: Budget::within(memory_limit()).unread_bytes,
             witness,
             guests,
             access,
@@ -316,7 +320,7 @@ impl DispatcherState {
         let bytes = outcome.len();
         outbox.push(Answer { id: request, outcome, failure, in_doubt }, bytes);
         self.unread += bytes;
-        if self.unread > UNREAD_BYTES {
+        if self.unread > self.max_unread {
             self.limit_unread();
         }
     }
@@ -327,7 +331,7 @@ impl DispatcherState {
         loop {
             self.unread = self.clients.values().map(Outbox::bytes).sum();
             let most = self.clients.iter().max_by_key(|(_, outbox)| outbox.bytes());
-            let Some((client, outbox)) = most.filter(|_| self.unread > UNREAD_BYTES) else { return };
+            let Some((client, outbox)) = most.filter(|_| self.unread > self.max_unread) else { return };
             tracing::warn!(
                 client,
                 bytes = outbox.bytes(),
@@ -382,7 +386,7 @@ mod tests {
         let ended = [(); 3].map(|()| CancellationToken::new());
         let (clients, mut streams): (Vec<ClientId>, Vec<_>) =
             ended.iter().map(|ended| dispatcher.register_client(ended.clone())).unzip();
-        let third = UNREAD_BYTES / 3;
+        let third = dispatcher.lock().max_unread / 3;
         for (client, bytes) in clients.into_iter().zip([third, third + 3, third]) {
             assert!(!ended.iter().any(CancellationToken::is_cancelled));
             dispatcher.lock().answer(client, 1, Ok(vec![0; bytes].into()), false);

@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //! - [`v1`]: messages, which protox generates from `wire/records.proto`
-//! - [`limits`]: every limit of the system, with unit and reason
+//! - [`limits`]: every limit of the system, with unit and reason; [`budget`]: those that follow the memory limit of a machine
 //! - [`name`]: the rules for file names
 //! - [`transaction`]: changes and conditions that apply together
 //! - [`chunk_list`]: the hashes of a file's chunks, as they are stored in its record
@@ -26,6 +26,7 @@
 
 pub mod alert;
 pub mod backup;
+pub mod budget;
 pub mod chunk_list;
 mod command;
 pub mod group;

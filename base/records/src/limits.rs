@@ -1,4 +1,6 @@
 //! Every limit of the system, with its unit and its reason. Relations between limits are checked at compile time.
+//!
+//! Under a memory limit, a machine takes the sizes of its largest buffers from [`budget`](crate::budget) instead.
 
 use std::time::Duration;
 

@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::refusal::Refusal;
 use super::server::unless_unable;
-use super::slots::MAX_ARRIVING_BYTES;
+use super::slots::max_arriving_bytes;
 use super::{Port, have, read, receive};
 
 /// The port as its callers see it.
@@ -31,7 +31,7 @@ pub(super) struct Calls {
 
 impl Calls {
     pub(super) fn new(port: Arc<Port>, trust: Trust, shutdown: CancellationToken) -> Self {
-        Calls { port, trust, storing: Semaphore::new(MAX_ARRIVING_BYTES / CHUNK_BYTES), shutdown }
+        Calls { port, trust, storing: Semaphore::new(max_arriving_bytes() / CHUNK_BYTES), shutdown }
     }
 
     async fn for_upload<T>(&self, call: impl Future<Output = Result<T, Refusal>>) -> Result<T, Refused> {

@@ -24,13 +24,15 @@ use std::sync::{Arc, Weak};
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use gossamer_proto::budget::Budget;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{
-    CHUNK_BYTES, FORWARD_QUEUE_BYTES, FORWARD_WAIT, FORWARDED_UPLOADS, FORWARDS, RECEIVE_BYTES, STALL,
+    CHUNK_BYTES, FORWARD_QUEUE_BYTES, FORWARD_WAIT, FORWARDED_UPLOADS, FORWARDS, STALL,
 };
 use gossamer_proto::placement::Shard;
 use gossamer_proto::transport::channel::Channels;
 use gossamer_proto::v1::Placement;
+use gossamer_world::cgroup::memory_limit;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{Duration, Instant, sleep};
@@ -121,7 +123,7 @@ impl Forwards {
     pub(crate) fn new(config: &Config) -> Self {
         let (channels, peers) = (config.channels.clone(), config.peers.clone());
         let to = NodeLinks { channels, peers, links: Arc::default() };
-        let room = Arc::new(Semaphore::new(RECEIVE_BYTES / 2));
+        let room = Arc::new(Semaphore::new(Budget::within(memory_limit()).receive_bytes / 2));
         let (routes, direct) = (Mutex::default(), Arc::default());
         Forwards(Arc::new(ForwardsInner {
             to,
@@ -378,8 +380,6 @@ impl Route {
         targets.entry(node).or_insert_with(begin).clone()
     }
 }
-
-const _: () = assert!(FORWARD_QUEUE_BYTES < RECEIVE_BYTES / 2);
 
 #[cfg(test)]
 mod tests {

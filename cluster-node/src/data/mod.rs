@@ -12,8 +12,8 @@
 //!
 //! # Invariants
 //! - No chunk is stored that does not match its hash, and no piece that does not match its checksum.
-//! - Chunks being received take at most half of [`RECEIVE_BYTES`], chunks being forwarded the other half. A chunk takes nothing until its
-//!   bytes begin to arrive, and those that are arriving from one source take at most three quarters of their half.
+//! - Chunks being received take at most half of [`Budget::receive_bytes`], chunks being forwarded the other half. A chunk takes nothing
+//!   until its bytes begin to arrive, and those that are arriving from one source take at most three quarters of their half.
 //! - The kernel sends chunks to readers without a copy in this process. Chunks that are encrypted or small, or that the kernel cannot send,
 //!   are copied in pieces of up to 256 KiB, one for each connection.
 //! - At most [`WATCHERS`] clients follow the changes. Changes are read for a client only when it has taken the earlier ones, so a slow
@@ -46,10 +46,12 @@ pub mod watch;
 
 use std::sync::Arc;
 
-use gossamer_proto::limits::{RECEIVE_BYTES, WATCHERS, WATCHERS_OF_ONE};
+use gossamer_proto::budget::Budget;
+use gossamer_proto::limits::{WATCHERS, WATCHERS_OF_ONE};
 use gossamer_proto::transport::listener::Bound;
 use gossamer_proto::transport::local_port::{DataPort, LocalPort};
 use gossamer_world::World;
+use gossamer_world::cgroup::memory_limit;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
@@ -102,7 +104,7 @@ pub struct Config {
 /// [`STOP`](gossamer_proto::limits::STOP) to finish. While this runs, the feed of changes also wakes its watchers within this process.
 pub async fn run(bound: Bound, config: Config, shutdown: CancellationToken) {
     let forwards = Forwards::new(&config);
-    let room = Arc::new(Semaphore::new(RECEIVE_BYTES / 2));
+    let room = Arc::new(Semaphore::new(Budget::within(memory_limit()).receive_bytes / 2));
     let (watchers, changes) =
         (Watchers::new(WATCHERS, WATCHERS_OF_ONE, &config.world.alerts), config.changes.clone());
     let senders = Senders::new(config.world.blocking);

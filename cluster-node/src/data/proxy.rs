@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use gossamer_proto::budget::Budget;
 use gossamer_proto::hash::Hash;
-use gossamer_proto::limits::{CHUNK_BYTES, RECEIVE_BYTES, STALL};
+use gossamer_proto::limits::STALL;
+use gossamer_world::cgroup::memory_limit;
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::timeout;
@@ -14,10 +16,8 @@ use super::Port;
 use super::refusal::Refusal;
 use crate::storage::extents::Chunks;
 
-/// Number of chunks in memory, for all readers together. One that is put together from pieces counts twice.
-const MAX_CHUNKS: usize = 2 * RECEIVE_BYTES / CHUNK_BYTES;
-
 pub(super) struct Proxy {
+    /// One permit for each chunk, for all readers together. One that is put together from pieces counts twice.
     memory: Semaphore,
     /// That of the node. Connections to other nodes must outlast the thread of a sender.
     runtime: Handle,
@@ -33,7 +33,8 @@ pub(super) struct Proxied<'a> {
 
 impl Proxy {
     pub(super) fn new() -> Self {
-        Proxy { memory: Semaphore::new(MAX_CHUNKS), runtime: Handle::current() }
+        let memory = Semaphore::new(Budget::within(memory_limit()).proxy_chunks);
+        Proxy { memory, runtime: Handle::current() }
     }
 }
 

@@ -18,8 +18,10 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use gossamer_proto::limits::{DATA_CONNECTIONS, RECEIVE_BYTES, STALL, STOP};
+use gossamer_proto::budget::Budget;
+use gossamer_proto::limits::{DATA_CONNECTIONS, STALL, STOP};
 use gossamer_proto::serving::source::Source;
+use gossamer_world::cgroup::memory_limit;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::{sleep, timeout};
@@ -30,10 +32,13 @@ use tokio_util::sync::CancellationToken;
 const MAX_WAITING_CONNECTIONS: usize = DATA_CONNECTIONS;
 /// A source with more slots than this has its longest request aborted after [`STOP`] when others wait.
 const GREEDY_ABOVE_SLOTS: usize = DATA_CONNECTIONS / 4;
-/// Bytes of chunks that may be arriving from one source: three quarters of the half of [`RECEIVE_BYTES`] that is for receiving, so that a
-/// source with a slow link leaves room for others. A client sends a dozen chunks at a time. The chunks of two clients must fit, because a
-/// client that has to wait for [`STALL`] breaks its connection.
-pub(super) const MAX_ARRIVING_BYTES: usize = RECEIVE_BYTES / 8 * 3;
+
+/// Bytes of chunks that may be arriving from one source: three quarters of the half of [`Budget::receive_bytes`] that is for receiving, so
+/// that a source with a slow link leaves room for others. A client sends a dozen chunks at a time. In the full budget the chunks of two
+/// clients fit, because a client that has to wait for [`STALL`] breaks its connection.
+pub(super) fn max_arriving_bytes() -> usize {
+    Budget::within(memory_limit()).receive_bytes / 8 * 3
+}
 
 /// The slots. Cheap to clone.
 #[derive(Clone)]
@@ -202,7 +207,7 @@ impl SlotTable {
 
 impl Share {
     fn new() -> Self {
-        let arriving = Arc::new(Semaphore::new(MAX_ARRIVING_BYTES));
+        let arriving = Arc::new(Semaphore::new(max_arriving_bytes()));
         Share { connections: BTreeMap::new(), waiting: VecDeque::new(), arriving }
     }
 
@@ -330,7 +335,7 @@ mod tests {
     async fn arriving_by_source() {
         let pool = Slots::new(&CancellationToken::new());
         let slow = pool.enter(source(1)).await.unwrap();
-        let _all = slow.arriving().try_acquire_many(MAX_ARRIVING_BYTES as u32).unwrap();
+        let _all = slow.arriving().try_acquire_many(max_arriving_bytes() as u32).unwrap();
         for (from, has_room) in [(1, false), (2, true)] {
             let slot = pool.enter(source(from)).await.unwrap();
             assert_eq!(slot.arriving().try_acquire().is_ok(), has_room);

@@ -25,9 +25,11 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use gossamer_proto::budget::Budget;
 use gossamer_proto::identity::epoch;
 use gossamer_proto::v1;
 use gossamer_registry::{KnownNeighbours, Neighbour, Record, RegistryKey, record};
+use gossamer_world::cgroup::memory_limit;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
@@ -69,8 +71,8 @@ impl Neighbours {
     /// Starts without knowing any other cluster.
     pub(crate) fn new(node: Arc<NodeContext>) -> Self {
         let (known, problem, pings, sending) = Default::default();
-        let (room, sent, last_settings) =
-            (Semaphore::new(send::COPY_MEMORY_MIB), Mutex::default(), Mutex::default());
+        let room = Semaphore::new(Budget::within(memory_limit()).copy_mib);
+        let (sent, last_settings) = (Mutex::default(), Mutex::default());
         Neighbours(Arc::new(NeighboursInner {
             node,
             known,

@@ -26,10 +26,8 @@ const ANSWER_WAIT: Duration = Duration::from_millis(400);
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Largest number of copies at a time. Most of them wait.
 const MAX_COPIES: usize = 1024;
-/// Memory that one copy may use, however large its file is, in bytes.
+/// Memory that one copy may use, however large its file is, in bytes. The budget has room for at least one such copy.
 const MAX_BYTES_PER_COPY: u64 = 64 << 20;
-/// Memory that all copies together may use, in MiB.
-pub(super) const COPY_MEMORY_MIB: usize = 192;
 
 type CopyOutcome = Option<Result<FileSending, Failure>>;
 
@@ -168,7 +166,7 @@ pub(super) async fn store(
     moved: &CopyProgress,
 ) -> Result<Put, Failure> {
     moved.size.store(record.size, Ordering::Relaxed);
-    // Many small files are copied concurrently, large ones two or three at a time, as each uses up to 64 MiB of memory.
+    // Many small files are copied concurrently, large ones one or two at a time, as each uses up to 64 MiB of memory.
     let room = mib(record.size.min(MAX_BYTES_PER_COPY)) + 1;
     let _room = neighbours.0.room.acquire_many(room).await.map_err(|_| stopping())?;
     moved.queued.store(false, Ordering::Relaxed);

@@ -31,9 +31,11 @@ mod tick;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
-use gossamer_proto::limits::{LEADER_CREDITS, QUEUE_BYTES, QUEUE_ITEMS, READ_CREDITS};
+use gossamer_proto::budget::Budget;
+use gossamer_proto::limits::{LEADER_CREDITS, QUEUE_ITEMS, READ_CREDITS};
 use gossamer_proto::trace::RequestIds;
 use gossamer_proto::v1::Failure;
+use gossamer_world::cgroup::memory_limit;
 use gossamer_world::metrics::{Histogram, latencies};
 use tokio::time::{Duration, Instant};
 
@@ -115,7 +117,7 @@ pub enum Effect {
     },
 }
 
-/// Limits of each queue. [`Bounds::default`] uses the values in [`gossamer_proto::limits`].
+/// Limits of each queue. [`Bounds::default`] uses [`QUEUE_ITEMS`] and the [`Budget`] of this process.
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
     /// Maximum number of unanswered tasks in each queue.
@@ -126,7 +128,7 @@ pub struct Bounds {
 
 impl Default for Bounds {
     fn default() -> Self {
-        Bounds { items: QUEUE_ITEMS, bytes: QUEUE_BYTES }
+        Bounds { items: QUEUE_ITEMS, bytes: Budget::within(memory_limit()).queue_bytes }
     }
 }
 

@@ -8,7 +8,9 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use gossamer_records::limits::{CATALOGUE_CACHE_BYTES, CATALOGUE_SEGMENT_BYTES};
+use gossamer_records::budget::Budget;
+use gossamer_records::limits::CATALOGUE_SEGMENT_BYTES;
+use gossamer_world::cgroup::memory_limit;
 
 use super::backend::{Backend, BackendError, Batch};
 
@@ -34,7 +36,7 @@ impl SledBackend {
     pub fn open(dir: &Path) -> Result<Self, BackendError> {
         let config = sled::Config::new()
             .path(dir)
-            .cache_capacity(CATALOGUE_CACHE_BYTES)
+            .cache_capacity(Budget::within(memory_limit()).catalogue_cache_bytes as u64)
             // sled 0.34 ignores the mode. It always moves the rest of a segment once half of it is dead.
             .mode(sled::Mode::HighThroughput)
             .segment_size(CATALOGUE_SEGMENT_BYTES)

@@ -14,7 +14,9 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use gossamer_records::limits::{STOP, WRITE_BEHIND_BYTES};
+use gossamer_records::budget::Budget;
+use gossamer_records::limits::STOP;
+use gossamer_world::cgroup::memory_limit;
 use parking_lot::{Condvar, Mutex, MutexGuard, RwLock};
 
 use self::recent::PendingWrites;
@@ -30,8 +32,6 @@ const IDLE_DELAY: Duration = Duration::from_secs(3);
 /// Longest time that writes are buffered before the first are passed on. A node that is killed applies them again, which takes a
 /// fraction of this time.
 const MAX_BUFFER_TIME: Duration = Duration::from_secs(30);
-/// From this many bytes on, writes are passed on at once.
-const WRITE_BACK_THRESHOLD_BYTES: usize = WRITE_BEHIND_BYTES / 4 * 3;
 /// Number of bytes written to the store together, unless a single batch is larger. The larger the groups are, the fewer runs the store has
 /// to merge ([`super::runs`]). The thread needs a few dozen milliseconds for a group.
 const GROUP_BYTES: usize = 4 << 20;
@@ -64,6 +64,8 @@ struct WriteBuffer {
 #[derive(Default)]
 struct BufferState {
     recent: PendingWrites,
+    /// Writers wait while `recent` has more bytes than this.
+    max_bytes: usize,
     /// Where buffered removals hide many rows of the store.
     gaps: Gaps,
     /// The value of [`PROGRESS_KEY`] in the store.
@@ -85,7 +87,8 @@ struct BufferState {
 impl WriteBehind {
     /// Starts the thread that passes writes to the store.
     pub fn new(below: Arc<dyn Backend>) -> Result<Self, BackendError> {
-        let state = BufferState { settled: below.get(&PROGRESS_KEY)?, ..BufferState::default() };
+        let max_bytes = Budget::within(memory_limit()).write_behind_bytes;
+        let state = BufferState { max_bytes, settled: below.get(&PROGRESS_KEY)?, ..BufferState::default() };
         let shared = Arc::new(WriteBuffer {
             below,
             state: Mutex::new(state),
@@ -261,9 +264,12 @@ impl WriteBuffer {
 impl BufferState {
     /// Whether the thread must not wait.
     fn is_urgent(&self) -> bool {
-        self.must_end
-            || self.recent.bytes() >= WRITE_BACK_THRESHOLD_BYTES
-            || self.recent.below() < self.hurried_upto
+        self.must_end || self.is_nearly_full() || self.recent.below() < self.hurried_upto
+    }
+
+    /// Whether there are so many writes that they are passed on at once.
+    fn is_nearly_full(&self) -> bool {
+        self.recent.bytes() >= self.max_bytes / 4 * 3
     }
 
     fn check(&self) -> Result<(), BackendError> {
@@ -282,14 +288,13 @@ impl Backend for WriteBehind {
 
     fn write(&self, batch: Batch) -> Result<(), BackendError> {
         let packed = Packed::new(&batch);
-        let full =
-            |state: &mut BufferState| state.recent.bytes() > WRITE_BEHIND_BYTES && state.failed.is_none();
+        let full = |state: &mut BufferState| state.recent.bytes() > state.max_bytes && state.failed.is_none();
         let mut state = self.shared.state.lock();
         self.shared.moved.wait_while(&mut state, full);
         state.check()?;
         state.recent.add(packed);
         state.gaps.forget_around(batch.iter().filter(|(_, value)| value.is_some()).map(|(key, _)| key));
-        if state.recent.bytes() >= WRITE_BACK_THRESHOLD_BYTES {
+        if state.is_nearly_full() {
             self.shared.moved.notify_all();
         }
         Ok(())

@@ -1,6 +1,7 @@
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use gossamer_records::limits::WRITE_BEHIND_BYTES;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 
@@ -153,7 +154,7 @@ fn passed_on_after_a_burst() {
     let began = Instant::now();
     let busy = below.writes.lock();
     // A batch this large is written without waiting for the end of a burst.
-    front.write(vec![(key(0), Some(Bytes::from(vec![0; WRITE_BACK_THRESHOLD_BYTES])))]).unwrap();
+    front.write(vec![(key(0), Some(Bytes::from(vec![0; WRITE_BEHIND_BYTES / 4 * 3])))]).unwrap();
     wait_for(|| front.write_activity().is_some());
     (1..20).for_each(|number| front.write(vec![(key(number), None)]).unwrap());
     drop(busy);
