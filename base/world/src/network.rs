@@ -66,6 +66,12 @@ pub trait Connection: AsyncRead + AsyncWrite + Send + Unpin + 'static {
         let _ = bytes;
         false
     }
+
+    /// Lets the kernel hold about this many bytes that have not been read, and as many that have not been sent, instead of growing its
+    /// buffers as it sees fit. The other side can then send about that much per round trip.
+    fn fix_buffers(&mut self, bytes: u32) {
+        let _ = bytes;
+    }
 }
 
 /// Size of the buffer for sending a file, if the kernel cannot send it directly.
@@ -121,6 +127,14 @@ impl Connection for TcpStream {
     #[cfg(target_os = "linux")]
     fn set_low_water(&mut self, bytes: usize) -> bool {
         crate::low_water::set(self, bytes)
+    }
+
+    #[cfg(target_os = "linux")]
+    fn fix_buffers(&mut self, bytes: u32) {
+        let socket = socket2::SockRef::from(&*self);
+        // These fail only for a broken connection, which the next read or write reports.
+        let _ = socket.set_recv_buffer_size(bytes as usize);
+        let _ = socket.set_tcp_notsent_lowat(bytes);
     }
 
     #[cfg(target_os = "linux")]

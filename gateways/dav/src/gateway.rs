@@ -5,12 +5,14 @@ use std::time::Duration;
 
 use gossamer_client::Client;
 use gossamer_client::memory::{Memory, Room};
+use gossamer_proto::budget::Budget;
 use gossamer_proto::serving::http::status;
 use gossamer_proto::serving::sent::Sent;
 use gossamer_proto::serving::source::Source;
 use gossamer_proto::serving::turns::{Shares, Turns};
 use gossamer_proto::transport::channel::Body;
 use gossamer_world::World;
+use gossamer_world::cgroup::memory_limit;
 use hyper::header::{ALLOW, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Response, StatusCode};
@@ -23,12 +25,6 @@ use crate::refusal::{METHODS, Refusal};
 use crate::request::{Call, Root};
 use crate::store::Store;
 
-/// Maximum number of requests that transfer content at a time. Each has memory for a chunk of 1 MiB.
-const MAX_TRANSFERS: usize = 64;
-/// The part of them that one person may have. It is less than that of an address, which several people may share.
-const MAX_TRANSFERS_OF_PERSON: usize = MAX_TRANSFERS / 2;
-/// Further chunks that they share, so that a few requests are fast.
-const SPARE_CHUNKS: usize = 32;
 /// How long a line may stand still before the requests in it are refused.
 const STANDSTILL_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -56,14 +52,17 @@ pub struct Dav {
 impl Dav {
     /// `member` is a client that may do everything. It keeps the locks, and touches no file.
     pub fn new(world: &World, member: &Client) -> Self {
+        let transfers = Budget::within(memory_limit()).web_transfers;
+        // A person gets less than an address, which several people may share.
+        let transfers_of_person = transfers.requests / 2;
         Dav {
             world: world.clone(),
             locks: Locks::new(world, member),
             member: member.clone(),
-            memory: Memory::new(MAX_TRANSFERS, SPARE_CHUNKS),
+            memory: Memory::new(transfers.requests, transfers.spare_chunks),
             md5_cache: Arc::new(Md5Cache::new(world.blocking)),
-            transfers: Turns::new(MAX_TRANSFERS, STANDSTILL_TIMEOUT),
-            people: Shares::new(MAX_TRANSFERS_OF_PERSON, STANDSTILL_TIMEOUT),
+            transfers: Turns::new(transfers.requests, STANDSTILL_TIMEOUT),
+            people: Shares::new(transfers_of_person, STANDSTILL_TIMEOUT),
         }
     }
 

@@ -5,12 +5,14 @@ use std::time::Duration;
 
 use gossamer_client::memory::{Memory, Room};
 use gossamer_client::{Client, Config, ConnectError, Object};
+use gossamer_proto::budget::Budget;
 use gossamer_proto::serving::exposure::Exposure;
 use gossamer_proto::serving::source::Source;
 use gossamer_proto::serving::turns::{Busy, Share, Shares, Turn, Turns};
 use gossamer_proto::transport::local_port::LocalPort;
 use gossamer_s3_policy::{Action, Verdict};
 use gossamer_world::World;
+use gossamer_world::cgroup::memory_limit;
 use hyper::http::request::Parts;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -30,14 +32,6 @@ use crate::text::header;
 use crate::upload::whole::RechunkJobs;
 use crate::{StartFiles, Transport};
 
-/// Maximum number of requests that transfer content at a time. Each has memory for a chunk of 1 MiB. Others wait.
-const MAX_TRANSFERS: usize = 200;
-/// Further chunks that all requests share, so that a few requests are fast. With them, all content in memory is less than 256 MiB.
-const SPARE_CHUNKS: usize = 40;
-/// Maximum number of long documents that are read at a time. Each has up to 4 MiB.
-const MAX_CONCURRENT_DOCUMENTS: usize = 32;
-/// Maximum number of documents that are parsed at a time. The tree of one has up to 20 MiB.
-const MAX_PARSERS: usize = 2;
 /// How long a line may stand still before those in it are refused. Most SDKs give up after a minute.
 const STANDSTILL_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -59,8 +53,10 @@ pub(crate) struct Gateway {
     pub(crate) rechunk_jobs: RechunkJobs,
     pub(crate) metrics: RequestMetrics,
     pub(crate) scrapes: Scrapes,
+    pub(crate) budget: Budget,
     memory: Memory,
     transfers: Turns,
+    listings: Turns,
     documents: Turns,
     parsers: Turns,
     proxied: Shares<Source>,
@@ -74,6 +70,7 @@ impl Gateway {
         let buckets = Buckets::new(accounts.member().clone());
         let (exposure, rechunk_jobs) = (watch::Sender::default().subscribe(), RechunkJobs::default());
         let hosts = KnownHosts::new(accounts.member().clone(), &world.host_name());
+        let budget = Budget::within(memory_limit());
         Ok(Gateway {
             metrics: RequestMetrics::published_in(&world.metrics),
             closing: Closing::new(world.alerts.clone()),
@@ -88,11 +85,13 @@ impl Gateway {
             ambiguous_host: watch::Sender::default(),
             rechunk_jobs,
             scrapes: Scrapes::default(),
-            memory: Memory::new(MAX_TRANSFERS, SPARE_CHUNKS),
-            transfers: Turns::new(MAX_TRANSFERS, STANDSTILL_TIMEOUT),
-            documents: Turns::new(MAX_CONCURRENT_DOCUMENTS, STANDSTILL_TIMEOUT),
-            parsers: Turns::new(MAX_PARSERS, STANDSTILL_TIMEOUT),
-            proxied: Shares::new(count_proxied_share(crate::max_open_files()), Duration::ZERO),
+            budget,
+            memory: Memory::new(budget.s3_transfers.requests, budget.s3_transfers.spare_chunks),
+            transfers: Turns::new(budget.s3_transfers.requests, STANDSTILL_TIMEOUT),
+            listings: Turns::new(budget.s3_listings, STANDSTILL_TIMEOUT),
+            documents: Turns::new(budget.s3_documents, STANDSTILL_TIMEOUT),
+            parsers: Turns::new(budget.s3_parsers, STANDSTILL_TIMEOUT),
+            proxied: Shares::new(count_proxied_share(&budget, crate::max_open_files()), Duration::ZERO),
         })
     }
 
@@ -129,6 +128,11 @@ impl Gateway {
     pub(crate) async fn room(&self, call: &Call) -> Result<Room, S3Error> {
         let turn = self.transfers.take(self.find_source(call)).await?;
         Ok(self.memory.room().await.holding(turn))
+    }
+
+    /// A turn to make and send a page of a listing.
+    pub(crate) async fn listing(&self, call: &Call) -> Result<Turn, S3Error> {
+        Ok(self.listings.take(self.find_source(call)).await?)
     }
 
     /// A turn to read a long document.

@@ -132,7 +132,7 @@ impl Server {
     ) -> Result<Server, ConnectError> {
         let mut gateway = Gateway::new(config.clone(), local_port)?;
         gateway.exposure = exposure;
-        let connections = Connections::new(max_open_files(), &gateway.world.alerts);
+        let connections = Connections::new(&gateway.budget, max_open_files(), &gateway.world.alerts);
         Ok(Server { gateway: Arc::new(gateway), config, certificate, day, connections })
     }
 
@@ -170,15 +170,16 @@ impl Server {
             let next = async {
                 let accepted = bound.accept_plain().await;
                 let from = accepted.from().ip();
-                (self.connections.admit(from).await, from, Outside::new(accepted.into_stream()))
+                (self.connections.admit(from).await, from, accepted.into_stream())
             };
-            let Some((admission, from, stream)) = stop.run_until_cancelled(next).await else { return };
+            let Some((admission, from, mut stream)) = stop.run_until_cancelled(next).await else { return };
             if let Some(admission) = admission {
+                self.connections.limit_socket(&admission, &mut stream);
                 tokio::spawn(connection(
                     self.gateway.clone(),
                     admission,
                     from,
-                    stream,
+                    Outside::new(stream),
                     self.certificate.clone(),
                 ));
             }

@@ -11,6 +11,7 @@ use crate::error::S3Error;
 use crate::gateway::Gateway;
 use crate::object::{copy, delete, describe, get, put, tags};
 use crate::operation::Operation::*;
+use crate::overload::list_in_turn;
 use crate::{admin, form, lifecycle, lock, sts, upload, version};
 
 /// Carries out a request whose rights have been checked.
@@ -28,8 +29,10 @@ pub(crate) async fn carry_out(
         CreateBucket => make::create(gateway, call, content).await,
         HeadBucket => settings::head(gateway, call).await,
         DeleteBucket => make::delete(gateway, call).await.map(no_content),
-        ListObjects(list::ListApi::Versions) => version::list::versions(gateway, call).await.map(document),
-        ListObjects(api) => list::objects(gateway, call, api).await.map(document),
+        ListObjects(list::ListApi::Versions) => {
+            list_in_turn(gateway, call, Box::pin(version::list::versions(gateway, call))).await
+        }
+        ListObjects(api) => list_in_turn(gateway, call, Box::pin(list::objects(gateway, call, api))).await,
         GetBucketLocation => settings::location(gateway, call).await.map(document),
         GetBucketAcl => settings::acl(gateway, call, None).await.map(document),
         PutBucketAcl => settings::put_acl(gateway, call, content).await.map(ok),
@@ -82,7 +85,9 @@ pub(crate) async fn carry_out(
         UploadPartCopy => upload::part::copy(gateway, call).await,
         CompleteMultipartUpload => upload::complete::complete(gateway, call, content).await,
         AbortMultipartUpload => upload::abort::abort(call).await.map(no_content),
-        ListParts => upload::list::parts(call).await.map(document),
-        ListMultipartUploads => upload::list::uploads(gateway, call).await.map(document),
+        ListParts => list_in_turn(gateway, call, Box::pin(upload::list::parts(call))).await,
+        ListMultipartUploads => {
+            list_in_turn(gateway, call, Box::pin(upload::list::uploads(gateway, call))).await
+        }
     }
 }

@@ -12,14 +12,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use gossamer_client::memory::Memory;
+use gossamer_proto::budget::Budget;
+use gossamer_world::cgroup::memory_limit;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
-use crate::picture::{MAX_HEADER_BYTES, MAX_WORK_BYTES, Plan};
+use crate::picture::{MAX_HEADER_BYTES, Plan};
 use crate::resource_limit::ResourceLimit;
 use crate::{Error, Original, Thumbnail, Unsupported};
 
-/// Memory for the files of all pictures, and so the largest file.
-const FILES_BYTES: u64 = 64 << 20;
 /// Number of files that are read at a time, and of further chunks that they share.
 const READERS: usize = 4;
 const MAX_THREADS: usize = 4;
@@ -27,6 +27,7 @@ const MAX_THREADS: usize = 4;
 const NICENESS: i32 = 10;
 
 pub(crate) struct DecoderPool {
+    budget: Budget,
     file_memory: Arc<Semaphore>,
     work_memory: Arc<Semaphore>,
     chunk_memory: Memory,
@@ -45,9 +46,11 @@ impl Drop for Waiter {
 impl DecoderPool {
     pub(crate) fn new() -> Self {
         let cores = thread::available_parallelism().map_or(1, usize::from);
+        let budget = Budget::within(memory_limit());
         DecoderPool {
-            file_memory: Arc::new(Semaphore::new(FILES_BYTES as usize)),
-            work_memory: Arc::new(Semaphore::new(MAX_WORK_BYTES as usize)),
+            budget,
+            file_memory: Arc::new(Semaphore::new(budget.picture_file_bytes)),
+            work_memory: Arc::new(Semaphore::new(budget.picture_work_bytes)),
             chunk_memory: Memory::new(READERS, READERS),
             // One core stays free: a request that wakes up may wait for a running decoder, however low its priority is.
             threads: Arc::new(Semaphore::new((cores - 1).clamp(1, MAX_THREADS))),
@@ -55,7 +58,7 @@ impl DecoderPool {
     }
 
     pub(crate) async fn make(&self, original: &Original) -> Result<Thumbnail, Error> {
-        if original.bytes() > FILES_BYTES {
+        if original.bytes() > self.budget.picture_file_bytes as u64 {
             return Err(Unsupported::TooLarge.into());
         }
         let for_file = take(&self.file_memory, original.bytes()).await?;
@@ -65,6 +68,9 @@ impl DecoderPool {
             Ok((Plan::new(content, size, resource_limit)?, for_file))
         };
         let (plan, for_file) = self.run(MAX_HEADER_BYTES, planning).await?;
+        if plan.work_bytes > self.budget.picture_work_bytes as u64 {
+            return Err(Unsupported::TooLarge.into());
+        }
         let for_work = take(&self.work_memory, plan.work_bytes).await?;
         self.run(plan.work_bytes, move |resource_limit| {
             let _held = (for_file, for_work);

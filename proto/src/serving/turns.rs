@@ -1,7 +1,7 @@
 //! Lets a limited number of requests work at a time. The others wait in the order of their arrival, as long as the line moves.
 //!
 //! # Invariants
-//! - One address gets at most three quarters of the turns.
+//! - One address gets at most three quarters of the turns, unless there is only one.
 //!
 //! # What it does not guarantee
 //! - A turn for a third address while two others take all that they may.
@@ -67,7 +67,7 @@ pub const fn share_of_one(all: usize) -> usize {
 impl Turns {
     /// Makes `all` turns. Those who wait are refused once their line has stood still for `standstill`.
     pub fn new(all: usize, standstill: Duration) -> Self {
-        Turns { all: Line::new(all, standstill), sources: Shares::new(share_of_one(all), standstill) }
+        Turns { all: Line::new(all, standstill), sources: Shares::new(share_of_one(all).max(1), standstill) }
     }
 
     /// Waits for a turn.
@@ -172,6 +172,14 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_moving_line_refuses_nobody() {
         assert_eq!(waits(&[1, 1, 1, 1, 1, 1, 1, 2], 20).await, [0, 0, 0, 20, 20, 20, 40, 0].map(Ok));
+    }
+
+    #[test]
+    fn a_single_turn_can_be_taken() {
+        let turns = Turns::new(1, Duration::ZERO);
+        let take = |host: u8| turns.try_take(IpAddr::from([10, 0, 0, host]).into());
+        let _first = take(1).unwrap();
+        assert!(take(2).is_err());
     }
 
     #[tokio::test(start_paused = true)]

@@ -4,11 +4,12 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use gossamer_proto::budget::{Budget, SocketBuffers};
 use gossamer_proto::serving::sent::Sent;
 use gossamer_proto::serving::turns::share_of_one;
 use gossamer_proto::trace::{self, Event, RequestId};
 use gossamer_proto::transport::listener::{ConnectionSlot, ConnectionSlots, PendingSlot, PendingSlots};
-use gossamer_world::Alerts;
+use gossamer_world::{Alerts, Stream};
 use hyper::Request;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
@@ -22,26 +23,25 @@ use crate::answer::with_header;
 use crate::error::S3Error;
 use crate::gateway::Gateway;
 
-/// Maximum number of connections that are served.
-const MAX_SERVED: usize = 4096;
-/// Maximum number of connections that are being refused. Further ones wait in the kernel, and then replace the oldest.
-const MAX_REFUSED: usize = 2048;
 /// File descriptors that are left to the other servers of the machine, if that is at most half of all.
 const RESERVED_FILES: usize = 1024;
 /// Average time after which a refused connection is replaced if all of them linger. A full backlog thus takes four seconds.
 const REPLACE_INTERVAL: Duration = Duration::from_millis(1);
-/// Size of a connection's buffer, and so of the largest head of a request, in bytes.
+/// Size of a connection's buffer, and so of the largest head of a request, in bytes. Each connection may hold two of them while it waits,
+/// which thousands cannot afford: see [`Budget::s3_large_buffers`].
 const BUFFER_BYTES: usize = 64 << 10;
-/// Number of connections with such a buffer. Each may hold two of them while it waits, which thousands cannot afford.
-const MAX_FULL_BUFFERS: usize = 256;
 /// The same size for all other connections: twice the largest head that AWS accepts.
 const SMALL_BUFFER_BYTES: usize = 16 << 10;
+/// Under a memory limit, a socket holds this many times its connection's buffer. Linux doubles that for its overhead, so the smaller size
+/// is the one with which every socket begins.
+const SOCKET_BUFFER_FACTOR: usize = 4;
 
 /// The slots of all connections.
 pub(crate) struct Connections {
     served: ConnectionSlots,
     refused: PendingSlots,
     full_buffers: Arc<Semaphore>,
+    socket_buffers: SocketBuffers,
 }
 
 /// What becomes of a connection.
@@ -63,9 +63,9 @@ impl ServedSlot {
 }
 
 impl Connections {
-    pub(crate) fn new(max_open_files: usize, alerts: &Alerts) -> Self {
-        let (served, refused) = divide_files(max_open_files);
-        if served < MAX_SERVED {
+    pub(crate) fn new(budget: &Budget, max_open_files: usize, alerts: &Alerts) -> Self {
+        let (served, refused) = divide_files(budget, max_open_files);
+        if served < budget.s3_connections {
             tracing::info!(
                 "S3 serves only {served} connections; for more, raise `ulimit -Hn`, or LimitNOFILE= of the service"
             );
@@ -73,7 +73,8 @@ impl Connections {
         Connections {
             served: ConnectionSlots::new(served, share_of_one(served)).with_alerts(alerts, "S3"),
             refused: PendingSlots::with_grace(refused, refused, REPLACE_INTERVAL * refused as u32),
-            full_buffers: Arc::new(Semaphore::new(MAX_FULL_BUFFERS)),
+            full_buffers: Arc::new(Semaphore::new(budget.s3_large_buffers)),
+            socket_buffers: budget.s3_socket_buffers,
         }
     }
 
@@ -86,18 +87,31 @@ impl Connections {
         self.refused.room().await;
         self.refused.take(from, Instant::now()).map(Admission::Refused)
     }
+
+    /// Keeps the kernel from buffering more of a waiting upload, or of a slow download, than the budget has for it.
+    pub(crate) fn limit_socket(&self, admission: &Admission, stream: &mut Stream) {
+        let buffer_bytes = match admission {
+            Admission::Served(slot) => slot.buffer_bytes(),
+            Admission::Refused(_) => SMALL_BUFFER_BYTES,
+        };
+        if self.socket_buffers == SocketBuffers::Fixed {
+            stream.fix_buffers((SOCKET_BUFFER_FACTOR * buffer_bytes) as u32);
+        }
+    }
 }
 
-/// Returns how many connections are served, and how many are refused at a time.
-fn divide_files(max_open_files: usize) -> (usize, usize) {
+/// Returns how many connections are served, and how many are refused at a time. Further ones wait in the kernel, and then replace the
+/// oldest that is being refused.
+fn divide_files(budget: &Budget, max_open_files: usize) -> (usize, usize) {
     let files = max_open_files - RESERVED_FILES.min(max_open_files / 2);
-    let served = MAX_SERVED.min(files / 8 * 7);
-    (served, MAX_REFUSED.min(files - served))
+    let served = budget.s3_connections.min(files / 8 * 7);
+    let refused = (budget.s3_connections / 2).min(files - served);
+    (served, refused)
 }
 
 /// How many requests one sender behind a proxy may have: its share of the connections that the proxy's address gets.
-pub(crate) fn count_proxied_share(max_open_files: usize) -> usize {
-    share_of_one(share_of_one(divide_files(max_open_files).0))
+pub(crate) fn count_proxied_share(budget: &Budget, max_open_files: usize) -> usize {
+    share_of_one(share_of_one(divide_files(budget, max_open_files).0))
 }
 
 /// Answers the first request with `SlowDown`, and closes the connection once the body has arrived.
@@ -128,7 +142,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn flood() {
         for (files, expected) in [(1024, 336), (4096, 2016), (usize::MAX, 3072)] {
-            let (connections, began) = (Connections::new(files, &Alerts::default()), Instant::now());
+            let (connections, began) =
+                (Connections::new(&Budget::FULL, files, &Alerts::default()), Instant::now());
             let mut open = Vec::new();
             for _ in 0..expected + 3000 {
                 open.push(connections.admit([10, 0, 0, 1].into()).await.unwrap());

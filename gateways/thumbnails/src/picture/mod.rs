@@ -17,6 +17,7 @@ mod webp;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use gossamer_proto::budget::Budget;
 use image::metadata::Orientation;
 use image::{DynamicImage, ImageFormat};
 
@@ -24,8 +25,8 @@ use crate::resource_limit::ResourceLimit;
 use crate::size::Dimensions;
 use crate::{Size, Unsupported};
 
-/// Memory for the pixels of all pictures, and so of the largest one.
-pub(crate) const MAX_WORK_BYTES: u64 = 208 << 20;
+/// Memory for the pixels of the largest picture, on a machine without a memory limit.
+const MAX_WORK_BYTES: u64 = Budget::FULL.picture_work_bytes as u64;
 /// Memory for what a picture has besides pixels.
 pub(crate) const MAX_HEADER_BYTES: u64 = 8 << 20;
 /// The largest sensors of phones have 200 megapixels.
