@@ -4,6 +4,7 @@
 //! - `cluster`: queue servers and nodes on loopback; `server`: one such process; `address`: ports for these processes
 //! - `loopback`: hosts for servers with a token, on a loopback of the test's own; `isolation`: gives a test that loopback
 //! - [`lab`]: hosts on a LAN of network namespaces, and their processes; `host_folder`: the files of a host of either kind
+//! - `memory_cgroup`: a memory limit for programs, as in a container
 //! - `need`: probes what a test needs, and skips the test without it
 //! - `program`: the program under test as a command, and how it ended
 //! - `wait`: waits for what a test expects; `output`: what tests print
@@ -24,6 +25,7 @@ mod host_folder;
 mod isolation;
 pub mod lab;
 mod loopback;
+mod memory_cgroup;
 mod need;
 mod output;
 mod program;
@@ -35,6 +37,7 @@ pub use address::address;
 pub use cluster::{Cluster, Machine, RESERVE_MIB, Who};
 pub use host_folder::HostFolder;
 pub use loopback::Loopback;
+pub use memory_cgroup::MemoryCgroup;
 pub use need::{Need, Unmet, install, lacks};
 pub use output::say;
 pub use program::{CommandResult, built_program, command, finish};

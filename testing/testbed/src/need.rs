@@ -49,6 +49,8 @@ pub enum Need {
     Fat,
     /// A control group, namespaces and overlays, in which systemd can run.
     Container,
+    /// A [`MemoryCgroup`](crate::MemoryCgroup).
+    MemoryCgroup,
     /// A machine on which `up --service` can change nothing.
     NoSystemd,
     /// A program in `PATH`.
@@ -105,6 +107,7 @@ impl Need {
             Need::Ext4 => &["ext4"],
             Need::Fat => &["stick", "vfat"],
             Need::Container => &["container"],
+            Need::MemoryCgroup => &["memory-cgroup"],
             Need::NoSystemd => &["no-systemd"],
             Need::Program(name) => &["program", name],
             Need::UserNamespaces => return run(isolation::SCRIPT, &["true"]),
@@ -138,6 +141,7 @@ impl Display for Need {
             }
             Need::Fat => "the right to mount loop devices, with dosfstools and FAT in the kernel",
             Need::Container => "the right to make control groups and overlays",
+            Need::MemoryCgroup => "the right to make control groups with a memory limit",
             Need::NoSystemd => "a machine that systemd does not run",
             Need::Program(name) => return write!(f, "the program {name}"),
             Need::Download(script) => return write!(f, "what {script} downloads"),

@@ -2,6 +2,7 @@
 
 mod import;
 mod mc;
+mod memory_limit;
 mod users;
 
 use std::fs::{self, File, Permissions};
