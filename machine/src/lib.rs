@@ -15,6 +15,7 @@
 //! - [`application`]: the name and addresses of an exclusive mount
 //! - [`backup`]: runs the backup jobs of this machine, and restores a cluster into its folder
 //! - [`notify`]: reports to systemd; [`hangup`]: reloads certificates; [`restart`]: starts a server in MinIO mode again
+//! - `memory_limit`: logs that of the container
 //! - [`minio`]: stands in for a MinIO server; `container`: user and health check in the image; [`step_down`]: its user, without capabilities
 //! - [`doctor`]: checks the folder, disks, ports and clock of this machine
 //! - [`relay`]: serves MQTT clients on a machine that stores no files
@@ -41,6 +42,7 @@ pub mod folders;
 pub mod hangup;
 pub mod join;
 mod lan;
+mod memory_limit;
 pub mod minio;
 pub mod notify;
 pub mod owner_only;

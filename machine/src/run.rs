@@ -23,12 +23,13 @@ use crate::credentials::members;
 use crate::exposure::Context;
 use crate::minio::Redundancy;
 use crate::servers::{client_config, s3};
-use crate::{Error, Event, Events, Machine, container, folders, lan, notify, wrong_cluster};
+use crate::{Error, Event, Events, Machine, container, folders, lan, memory_limit, notify, wrong_cluster};
 
 impl Machine {
     /// Serves until `shutdown` is cancelled. If one server ends, this cancels it and waits for the others.
     pub async fn run(mut self, shutdown: CancellationToken) -> Result<(), Error> {
         let _stop_tasks = shutdown.clone().drop_guard();
+        memory_limit::log_limit();
         let context = Context::new(&self.config, &self.trust, self.queue_server().map(|queue| queue.http));
         let discovery = match self.config.role {
             Role::Up | Role::Node => self.follow_node(&context, &shutdown).await,

@@ -15,6 +15,7 @@ pub(crate) fn start(verbose: u8, quiet: bool) {
         (false, 0) => {
             "warn,gossamer_cluster_node=info,gossamer_queue_server=info,gossamer_proto::certificate=info,\
              gossamer_proto::trace=info,gossamer_machine::hangup=info,gossamer_volumes=info,\
+             gossamer_machine::memory_limit=info,\
              openraft=error,sled=error,openraft::raft::raft_inner=off,fuser=error"
         }
         (false, 1) => "info,openraft=warn",

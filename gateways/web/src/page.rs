@@ -7,6 +7,7 @@ use std::time::Duration;
 use gossamer_broker::Broker;
 use gossamer_client::memory::{Memory, Room};
 use gossamer_client::{ConnectError, parts};
+use gossamer_proto::budget::Budget;
 use gossamer_proto::identity::seal::Seals;
 use gossamer_proto::limits::PAGE_CONNECTIONS_OF_ONE;
 use gossamer_proto::serving::exposure::Exposure;
@@ -15,6 +16,7 @@ use gossamer_proto::serving::turns::{Busy, Shares, Turn, Turns, share_of_one};
 use gossamer_proto::transport::local_port::LocalPort;
 use gossamer_thumbnails::{CacheConfig, Thumbnails};
 use gossamer_world::World;
+use gossamer_world::cgroup::memory_limit;
 use tokio::sync::watch;
 
 use crate::clients::Clients;
@@ -27,10 +29,6 @@ use crate::logins::provider::SingleSignOn;
 use crate::refusal::{Refusal, RefusalKind};
 use crate::sign_outs::SignOuts;
 
-/// Maximum number of requests that transfer content at a time. Each has memory for a chunk of 1 MiB. Others wait, and are then refused.
-const MAX_TRANSFERS: usize = 64;
-/// Further chunks that all requests share, so that a few requests are fast. With them, all content in memory is less than 100 MiB.
-const SPARE_CHUNKS: usize = 32;
 /// How long a line may stand still before the requests in it are refused.
 const MEMORY_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long the page waits for the cluster. Users do not wait longer for a page that shows no progress.
@@ -84,6 +82,7 @@ impl Page {
         let world = client.world.clone();
         let client = gossamer_client::Config { patience: CLUSTER_TIMEOUT, ..client };
         let clients = Clients::new(client)?;
+        let transfers = Budget::within(memory_limit()).web_transfers;
         Ok(Page {
             sign_outs: SignOuts::new(&world, clients.member()),
             passwords: Passwords::new(&world),
@@ -98,10 +97,10 @@ impl Page {
             exposure,
             broker: None,
             has_root_user: false,
-            memory: Memory::new(MAX_TRANSFERS, SPARE_CHUNKS),
+            memory: Memory::new(transfers.requests, transfers.spare_chunks),
             thumbnail_turns: Turns::new(MAX_THUMBNAILS, CLUSTER_TIMEOUT),
             proxied: Shares::new(share_of_one(PAGE_CONNECTIONS_OF_ONE), Duration::ZERO),
-            transfers: Turns::new(MAX_TRANSFERS, MEMORY_TIMEOUT),
+            transfers: Turns::new(transfers.requests, MEMORY_TIMEOUT),
             readers: Turns::new(MAX_READERS, MEMORY_TIMEOUT),
             followers: Turns::new(MAX_FOLLOWERS, Duration::ZERO),
             world,
