@@ -1,6 +1,6 @@
 //! What can fail: for one object, or for the whole import.
 
-use gossamer_client::{DeleteError, GetError, Kind, ListError, PutError, StatError};
+use gossamer_client::{AskError, DeleteError, GetError, Kind, ListError, PutError, StatError};
 use gossamer_s3_client::{Code, StatusCode};
 
 /// Codes by which a store refuses every request.
@@ -84,4 +84,4 @@ macro_rules! of_cluster {
     )*};
 }
 
-of_cluster!(DeleteError, GetError, ListError, StatError, gossamer_s3::import::Error);
+of_cluster!(AskError, DeleteError, GetError, ListError, StatError, gossamer_s3::import::Error);

@@ -7,6 +7,8 @@
 //!
 //! Each step lists the source, and makes a `pair` of each key and the file with its name. The caller gets a `report`; nothing is printed.
 //!
+//! [`iam`] copies the users of MinIO, and has invariants of its own.
+//!
 //! # Invariants
 //! - The source gets only GET and HEAD requests.
 //! - There is no state besides the two stores, so an import can be killed at any time, and run again.
@@ -22,6 +24,7 @@ mod content;
 mod copy;
 mod delete;
 mod error;
+pub mod iam;
 mod left_behind;
 mod pair;
 mod report;
