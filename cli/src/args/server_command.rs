@@ -34,11 +34,13 @@ pub(crate) enum ServerCommand {
     #[command(after_help = "Example:\n  sudo gossamer smb-service --dir /var/lib/gossamer\n\n\
         `up --smb` runs this command for you.")]
     SmbService(super::SmbService),
-    /// Copy buckets from MinIO or another running S3 store
+    /// Copy buckets from MinIO or another S3 store, or MinIO's users
     #[command(after_help = "Examples:\n  export AWS_ACCESS_KEY_ID=… AWS_SECRET_ACCESS_KEY=…\n  \
-        gossamer import http://minio:9000\n  gossamer import http://minio:9000 photos --check\n\n\
+        gossamer import http://minio:9000\n  gossamer import http://minio:9000 photos --check\n  \
+        gossamer import http://minio:9000 --users\n  gossamer import minio-iam-info.zip --root-user admin\n\n\
         The source is not modified. Objects keep their headers, tags, ETags and times, and buckets their policies and \
-        lifecycle rules. A second run copies only the differences. Exits with 1 if anything is missing.")]
+        lifecycle rules. Users keep their secrets, and get at most the rights that they had. \
+        A second run copies only the differences. Exits with 1 if anything is missing.")]
     Import(super::Import),
     /// Accept MQTT clients on a machine that stores no files
     #[command(after_help = "Example:\n  GOSSAMER_TOKEN=hall@lab... gossamer relay --listen 0.0.0.0\n\n\

@@ -1,7 +1,9 @@
 //! `gossamer import`: copies buckets from a running S3 store. [`source`] connects to that, and [`report`] prints what happens.
+//! [`users`] copies the users of MinIO instead.
 
 mod report;
 mod source;
+mod users;
 
 use gossamer_client::Client;
 use gossamer_import::{BucketImport, Changes, Comparison, Count, Depth, Error, Import, Observer, Options};
@@ -9,7 +11,7 @@ use gossamer_s3_client::Entry;
 
 use self::report::Report;
 use crate::args::{self, Common};
-use crate::failure::Failure;
+use crate::failure::{Failure, usage};
 use crate::show::progress::Bar;
 use crate::whereabouts;
 
@@ -22,6 +24,12 @@ struct Work<'a> {
 }
 
 pub(super) async fn run(common: &Common, args: args::Import) -> Result<(), Failure> {
+    if args.users || users::names_file(&args) {
+        return Box::pin(users::run(common, &args)).await;
+    }
+    if args.root_user.is_some() {
+        return Err(usage("--root-user requires --users"));
+    }
     let (source, buckets) = source::open(common, &args).await?;
     let whereabouts::ClusterAccess { queues, trust } = whereabouts::cluster(common).await?;
     let key_name = trust.token().and_then(|token| token.client().map(str::to_owned)).unwrap_or_default();

@@ -80,7 +80,8 @@ impl<'a> Report<'a> {
         let free = free_bytes.map(|free| format!("; the fullest machine has {} free", size::of(free, false)));
         let mut lines = vec![
             format!("space needed: {}{}", size::of(to_copy.bytes, false), free.unwrap_or_default()),
-            "never imported: users and their keys, old versions, version ids, access control lists, encryption".to_owned(),
+            "never imported: old versions, version ids, access control lists, encryption".to_owned(),
+            "MinIO's users and their keys are imported separately, with --users".to_owned(),
         ];
         if free_bytes.is_some_and(|free| free < to_copy.bytes) {
             lines.push("warning: that may not fit; the import stops if the cluster is full".to_owned());

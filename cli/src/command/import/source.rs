@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use gossamer_import::iam::Export;
 use gossamer_s3_client::{Code, Config, Credentials, Endpoint, Entry, Error, Patience, Store, Trust};
 
 use crate::args::{Common, Import};
@@ -13,17 +14,12 @@ const FIRST_PATIENCE: Patience = Patience::Time(Duration::from_secs(1));
 
 /// The store, and the buckets to import from it.
 pub(super) async fn open(common: &Common, args: &Import) -> Result<(Store, Vec<Entry>), Failure> {
-    let (endpoint, in_url) = Endpoint::parse(&args.url).map_err(|error| Failure::new(USAGE, error))?;
     let named: BTreeSet<&str> = args.buckets.iter().map(|bucket| bucket.trim_end_matches('/')).collect();
     if let Some(bad) = named.iter().find(|bucket| bucket.is_empty() || bucket.contains('/')) {
         return Err(Failure::new(USAGE, format!("{bad:?} is not a bucket; only whole buckets are imported")));
     }
-    let credentials = if in_url.is_some() { in_url } else { credentials(args)? };
-    let has_key = credentials.is_some();
-    let trust = args.ca.clone().map_or(Trust::Machine, Trust::File);
-    let region = given(args.region.clone());
-    let config = Config { region, trust, patience: FIRST_PATIENCE, ..Config::new(endpoint, credentials) };
-    let store = Store::new(config).await.map_err(|error| Failure::new(USAGE, error))?;
+    let (store, key_id) = connect(args).await?;
+    let has_key = key_id.is_some();
     let mut buckets = match store.buckets().await {
         Err(error) if error.code() == Code::AccessDenied && !named.is_empty() => Vec::new(),
         listed => listed.map_err(|error| explained("list the buckets", error, has_key))?,
@@ -44,6 +40,39 @@ pub(super) async fn open(common: &Common, args: &Import) -> Result<(Store, Vec<E
         return Err(Failure::new(USAGE, format!("the source shows no buckets{NO_KEY}")));
     }
     Ok((store, buckets))
+}
+
+/// The archive of MinIO's users, and the id of the key that has asked for it.
+pub(super) async fn download_export(args: &Import) -> Result<(Vec<u8>, String), Failure> {
+    const DOING: &str = "export the users";
+    let (store, key_id) = connect(args).await?;
+    let key_id =
+        key_id.ok_or_else(|| Failure::new(USAGE, format!("MinIO shows no users to strangers{NO_KEY}")))?;
+    let error = match Export::download(&store).await {
+        Ok(archive) => return Ok((archive, key_id)),
+        Err(error) => error,
+    };
+    let advice = match (&error, error.code()) {
+        (_, Code::AccessDenied) => "that requires MinIO's root user, or a user with admin:ExportIAM",
+        (Error::Refused(_), Code::NoSuchBucket | Code::NoSuchKey | Code::NotImplemented) => {
+            "only MinIO can do that"
+        }
+        _ => return Err(explained(DOING, error, true)),
+    };
+    let message = format!("cannot {DOING} of the source: {error}; {advice}");
+    Err(Failure::client(gossamer_import::Error::from(error).kind(), message))
+}
+
+/// The store, and the id of the key for it if there is one.
+async fn connect(args: &Import) -> Result<(Store, Option<String>), Failure> {
+    let (endpoint, in_url) = Endpoint::parse(&args.source).map_err(|error| Failure::new(USAGE, error))?;
+    let credentials = if in_url.is_some() { in_url } else { credentials(args)? };
+    let key_id = credentials.as_ref().map(|key| key.id.clone());
+    let trust = args.ca.clone().map_or(Trust::Machine, Trust::File);
+    let region = given(args.region.clone());
+    let config = Config { region, trust, patience: FIRST_PATIENCE, ..Config::new(endpoint, credentials) };
+    let store = Store::new(config).await.map_err(|error| Failure::new(USAGE, error))?;
+    Ok((store, key_id))
 }
 
 const NO_KEY: &str = "; give its key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
