@@ -1,4 +1,5 @@
-//! Bucket policies: one that is accepted is the same after it was stored, and never allows what takes a key.
+//! Bucket policies: one that is accepted is the same after it was stored, and never allows what takes a key. What `import` makes of one of
+//! MinIO's policies is always accepted.
 
 use std::sync::Arc;
 
@@ -6,8 +7,9 @@ use gossamer_proto::level;
 use gossamer_s3_policy::user::UserPolicy;
 use gossamer_s3_policy::{AccessRequest, Action, Context, Policy, Rules, Verdict, decide, fits};
 
-/// The input is a document, and also a key and a pattern.
+/// The input is a document, and also a key, a pattern and an export of MinIO's users.
 pub fn run(bytes: &[u8]) {
+    gossamer_import::iam::fuzz(bytes);
     let text = String::from_utf8_lossy(bytes);
     assert!(fits(&text, &text));
     let sets: [Arc<[UserPolicy]>; 1] =

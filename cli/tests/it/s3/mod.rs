@@ -1,6 +1,7 @@
 //! The S3 gateway, used by the programs that people use.
 
 mod import;
+mod import_users;
 mod mc;
 mod memory_limit;
 mod users;

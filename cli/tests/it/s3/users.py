@@ -218,12 +218,17 @@ def observe(store):
     return allowed
 
 
-stores = [Store(GOSSAMER, 9000), Store(MINIO, 9002)]
-try:
-    ours, theirs = map(observe, stores)
-finally:
-    for each in stores:
-        each.process.kill()
-more = {name: ours[name] - theirs[name] for name in ours if ours[name] - theirs[name]}
-less = {name: theirs[name] - ours[name] for name in ours if theirs[name] - ours[name]}
-assert not more and less == STRICTER, f"beyond MinIO: {more}\nshort of MinIO: {less}"
+def main():
+    stores = [Store(GOSSAMER, 9000), Store(MINIO, 9002)]
+    try:
+        ours, theirs = map(observe, stores)
+    finally:
+        for each in stores:
+            each.process.kill()
+    more = {name: ours[name] - theirs[name] for name in ours if ours[name] - theirs[name]}
+    less = {name: theirs[name] - ours[name] for name in ours if theirs[name] - ours[name]}
+    assert not more and less == STRICTER, f"beyond MinIO: {more}\nshort of MinIO: {less}"
+
+
+if __name__ == "__main__":
+    main()
