@@ -7,10 +7,10 @@ use gossamer_proto::identity::trust::Trust;
 use gossamer_queue_server::Cluster;
 use gossamer_world::World;
 
-use crate::config::{Role, Surroundings};
+use crate::config::{GivenToken, Role, Surroundings};
 use crate::credentials::{self, key};
 use crate::minio::census::{self, Decision};
-use crate::minio::{self, RootDuty, Setup};
+use crate::minio::{self, JoinServer, RootDuty, Setup};
 use crate::servers::client_config;
 use crate::servers::node::{self, Node};
 use crate::servers::queue::QueueServer;
@@ -37,7 +37,8 @@ impl Machine {
     }
 }
 
-async fn up(world: &World, config: Config) -> Result<Machine, Error> {
+async fn up(world: &World, mut config: Config) -> Result<Machine, Error> {
+    let join_server = Box::pin(use_join_secret(world, &mut config)).await?;
     let Config { dir, events, .. } = &config;
     folders::disks::unlisted(dir, &config.disks)?;
     let kept = join::token(&config).await?;
@@ -93,6 +94,9 @@ async fn up(world: &World, config: Config) -> Result<Machine, Error> {
     if is_empty_host {
         census::answer_no_data(&node.config);
     }
+    if let Some(join_server) = join_server {
+        join_server.follow(&node.config, trust.clone());
+    }
 
     if kept.is_new {
         // The token is saved only now, because the cluster could not start if an address were taken.
@@ -111,6 +115,18 @@ async fn up(world: &World, config: Config) -> Result<Machine, Error> {
     }
     let new_token = kept.is_new.then_some(kept.token);
     Ok(Machine { config, trust, new_token, queues, queue: Some(queue), nodes: vec![node], s3 })
+}
+
+/// If the listed hosts have a join secret, answers the others from now on, and gets the token from them if the folder needs it.
+async fn use_join_secret(world: &World, config: &mut Config) -> Result<Option<JoinServer>, Error> {
+    let Some(minio::Mode { join_secret: Some(secret), hosts: Some(hosts), .. }) = &config.minio else {
+        return Ok(None);
+    };
+    let server = JoinServer::start(world, &config.dir, secret, hosts).await?;
+    if let Some(token) = secret.fetch_token(world, &config.dir, &hosts.join_servers, &config.events).await {
+        config.token = GivenToken::Token(token);
+    }
+    Ok(Some(server))
 }
 
 async fn only_node(world: &World, config: Config) -> Result<Machine, Error> {

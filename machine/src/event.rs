@@ -47,6 +47,8 @@ pub enum Event<'a> {
     AwaitsOwnName,
     /// The first listed host cannot tell whether there is a cluster, until these hosts answer. Each has a reason.
     AwaitsHosts(&'a [String]),
+    /// A host with a join secret has no token, until one of these hosts gives it or all say that they have no data. Each has a reason.
+    AwaitsToken(&'a [String]),
     /// A cluster answered only after the machine had founded its own in this folder.
     LateCluster(Heard, &'a Path),
 }

@@ -29,10 +29,7 @@ pub(crate) async fn follow(mut standing: watch::Receiver<Standing>) {
     let (mut leaderless_since, mut last_status, mut is_ready) = (None, String::new(), false);
     loop {
         let now = standing.borrow_and_update().clone();
-        leaderless_since = match now {
-            Standing::Leaderless(_) => leaderless_since.or_else(|| Some(Instant::now())),
-            Standing::Behind(_) | Standing::Whole => None,
-        };
+        leaderless_since = note_leaderless(&now, leaderless_since);
         let status = status(&now);
         if status != last_status {
             send(&status);
@@ -48,6 +45,28 @@ pub(crate) async fn follow(mut standing: watch::Receiver<Standing>) {
                 }
             }
         }
+    }
+}
+
+/// Resolves when the server counts as ready, for those who ask instead of being told.
+pub(crate) async fn until_ready(mut standing: watch::Receiver<Standing>) {
+    let began = Instant::now();
+    let mut leaderless_since = None;
+    loop {
+        let now = standing.borrow_and_update().clone();
+        leaderless_since = note_leaderless(&now, leaderless_since);
+        tokio::select! {
+            Ok(()) = standing.changed() => {}
+            () = sleep_until(ready_at(&now, began, leaderless_since)) => return,
+        }
+    }
+}
+
+/// Since when a server has had no leader. `before` is the previous result.
+fn note_leaderless(standing: &Standing, before: Option<Instant>) -> Option<Instant> {
+    match standing {
+        Standing::Leaderless(_) => before.or_else(|| Some(Instant::now())),
+        Standing::Behind(_) | Standing::Whole => None,
     }
 }
 

@@ -50,6 +50,12 @@ pub(crate) fn event(event: Event<'_>) {
         Event::AwaitsHosts(hosts) => {
             tell!("A cluster is created only if no listed host has data. Waiting for {}", hosts.join(", "))
         }
+        Event::AwaitsToken(hosts) => {
+            tell!(
+                "This host has no data, and asks the others for the token. Waiting for {}",
+                hosts.join(", ")
+            )
+        }
         Event::Reachable(endpoints) => first_steps(endpoints),
         Event::Protected(protection) => safety(protection),
         Event::LateCluster(late, dir) => tell!(

@@ -20,6 +20,8 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
 /// The distance between the ports of queue servers whose hosts have the same name. The ports between them are for their pages.
 const PORT_STEP: u16 = 4;
+/// The distance from the port of a host's queue server to that of its [join server](super::join_secret).
+const JOIN_PORT_OFFSET: u16 = 3;
 
 /// The listed hosts, as one of them sees them.
 #[derive(Clone, Debug)]
@@ -30,6 +32,10 @@ pub struct Hosts {
     pub queue_port: u16,
     /// The queue servers of all other hosts, as `host:port`.
     pub(crate) others: Vec<String>,
+    /// The port of its join server, if it has one.
+    pub(crate) join_port: u16,
+    /// The join servers of all other hosts, as `host:port`.
+    pub(crate) join_servers: Vec<String>,
 }
 
 /// Why this machine is not exactly one of the hosts.
@@ -73,9 +79,19 @@ impl Hosts {
             let before = listed[..at].iter().filter(|host| host.name == listed[at].name);
             before.fold(QUEUE_PORT, |port, _| port.saturating_add(PORT_STEP))
         };
-        let others = (0..listed.len()).filter(|at| *at != own);
-        let others = others.map(|at| format!("{}:{}", listed[at].name, port(at))).collect();
-        Hosts { own, queue_port: port(own), others }
+        let list_others = |offset: u16| {
+            let others = (0..listed.len()).filter(|at| *at != own);
+            others
+                .map(|at| format!("{}:{}", listed[at].name, port(at).saturating_add(offset)))
+                .collect::<Vec<_>>()
+        };
+        Hosts {
+            own,
+            queue_port: port(own),
+            others: list_others(0),
+            join_port: port(own).saturating_add(JOIN_PORT_OFFSET),
+            join_servers: list_others(JOIN_PORT_OFFSET),
+        }
     }
 
     /// Whether this machine is the one that may found the cluster, and that sets its root user.

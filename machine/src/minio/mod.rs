@@ -4,6 +4,7 @@
 //! - this file: what the mode is configured with, and the checks of its folder; `setup`: root key and settings
 //! - [`environment`]: MinIO's variables; `access_keys`: those of the root user, while its key is replaced
 //! - `layout`: the drives of the command; `hosts`: which of its hosts this is; `census`: whether the first one founds a cluster (ADR 118)
+//! - `join_secret`: how a listed host gets the token from the others (ADR 164)
 //! - `buckets`: those that a start creates; `redundancy`: the parity of a new cluster, and the warning of less than MinIO would keep
 //!
 //! # Invariants
@@ -15,6 +16,7 @@ mod buckets;
 pub(crate) mod census;
 pub mod environment;
 mod hosts;
+mod join_secret;
 mod layout;
 mod redundancy;
 mod setup;
@@ -26,6 +28,8 @@ use gossamer_s3::{BucketFolders, StartFiles};
 
 pub use self::buckets::NewBucket;
 pub use self::hosts::{Hosts, HostsError};
+pub(crate) use self::join_secret::JoinServer;
+pub use self::join_secret::{JoinSecret, JoinSecretError};
 pub use self::layout::{Host, Layout, LayoutError, MAX_DRIVES};
 pub(crate) use self::redundancy::Redundancy;
 pub(crate) use self::setup::{RootDuty, Setup};
@@ -45,8 +49,10 @@ pub struct Mode {
     pub volume: PathBuf,
     /// How many drives the command lists, on all hosts.
     pub drive_count: usize,
-    /// The hosts, if the command lists them. They have to be given the token.
+    /// The hosts, if the command lists them. They have to be given the token, or a join secret.
     pub hosts: Option<Hosts>,
+    /// With it, the hosts get the token from each other.
+    pub join_secret: Option<JoinSecret>,
     /// Buckets that each start creates unless they exist.
     pub buckets: Vec<NewBucket>,
     /// Only a machine that joins can do without.

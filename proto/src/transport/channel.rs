@@ -285,7 +285,12 @@ impl Channels {
 
     /// Connects, exchanges proofs and closes the connection, to check which server is at `addr`.
     pub async fn probe(&self, addr: &str) -> Result<(), ConnectError> {
-        self.dial.connect(addr, Protocol::Http).await.map(drop)
+        self.open(addr).await.map(drop)
+    }
+
+    /// A new connection whose other side has proven itself, for a port with a protocol of its own.
+    pub async fn open(&self, addr: &str) -> Result<Stream, ConnectError> {
+        self.dial.connect(addr, Protocol::Http).await
     }
 
     /// Sends one HTTP/1.1 request to a data port, over an idle connection or a new one, and returns the head of the answer. Fails

@@ -88,7 +88,8 @@ async fn config(common: &Common, mut server: Server) -> Result<Config, Failure> 
         has_page: !environment.take_is_off("MINIO_BROWSER"),
         ..servers::config(common, Role::Up, PathBuf::new())?
     };
-    drives::check_hosts(&layout, &config, root.is_some())?;
+    let join_secret = drives::read_join_secret(&layout, &config)?;
+    drives::check_hosts(&layout, &config, join_secret.as_ref(), root.is_some())?;
     if let Some(root) = &root
         && server.bitnami
         && !environment.take_is_on("MINIO_SKIP_CLIENT")
@@ -104,7 +105,7 @@ async fn config(common: &Common, mut server: Server) -> Result<Config, Failure> 
     environment.warn_of_rest();
 
     let drive_count = layout.count_drives();
-    let Drives { volume, disks, hosts } = Drives::find(layout, &config, port).await?;
+    let Drives { volume, disks, hosts } = Drives::find(layout, &config, join_secret.as_ref(), port).await?;
     let ports = Ports {
         queue: hosts.as_ref().map(|hosts| Listen::default().with_port(Some(hosts.queue_port))),
         s3: Some(s3.with_port(Some(port))),
@@ -113,8 +114,17 @@ async fn config(common: &Common, mut server: Server) -> Result<Config, Failure> 
         ..Ports::default()
     };
     let dir = volume.join(DATA_DIR);
-    let minio =
-        Some(Mode { volume, drive_count, hosts, buckets, root, settings, has_public_metrics, start_files });
+    let minio = Some(Mode {
+        volume,
+        drive_count,
+        hosts,
+        join_secret,
+        buckets,
+        root,
+        settings,
+        has_public_metrics,
+        start_files,
+    });
     Ok(Config { dir, disks, ports, minio, ..config })
 }
 
