@@ -26,8 +26,11 @@ use crate::servers::{client_config, s3};
 use crate::{Error, Event, Events, Machine, container, folders, lan, memory_limit, notify, wrong_cluster};
 
 impl Machine {
-    /// Serves until `shutdown` is cancelled. If one server ends, this cancels it and waits for the others.
-    pub async fn run(mut self, shutdown: CancellationToken) -> Result<(), Error> {
+    /// Serves until `stop` is cancelled. If one server ends, this cancels it and waits for the others.
+    pub async fn run(mut self, stop: CancellationToken) -> Result<(), Error> {
+        let _stop_gateway = stop.clone().drop_guard();
+        // In MinIO mode the S3 gateway stops first, because it needs the other servers to finish its requests.
+        let shutdown = if self.config.minio.is_some() { CancellationToken::new() } else { stop.clone() };
         let _stop_tasks = shutdown.clone().drop_guard();
         memory_limit::log_limit();
         let context = Context::new(&self.config, &self.trust, self.queue_server().map(|queue| queue.http));
@@ -54,11 +57,12 @@ impl Machine {
         let losing = shutdown
             .clone()
             .run_until_cancelled_owned(container::notice_lost_access(self.config.dir.clone()));
-        let mut servers = self.start(discovery, &context, &for_clients, &shutdown)?;
+        let mut servers = self.start(discovery, &context, &for_clients, &stop, &shutdown)?;
         servers.spawn(async move { locking.await.map_or(Ok(()), Err) });
         servers.spawn(async move { losing.await.map_or(Ok(()), Err) });
         let mut ended = Ok(());
         while let Some(server) = servers.join_next().await {
+            stop.cancel();
             shutdown.cancel();
             ended = ended.and_then(|()| server.map_err(Error::part)?);
         }
@@ -125,6 +129,7 @@ impl Machine {
         discovery: Option<discovery::Handle>,
         context: &Arc<Context>,
         for_clients: &Handle,
+        stop_s3: &CancellationToken,
         shutdown: &CancellationToken,
     ) -> Result<JoinSet<Result<(), Error>>, Error> {
         let Machine { config, trust, queue, mut nodes, s3, .. } = self;
@@ -157,7 +162,16 @@ impl Machine {
             if let Some(gateway) = s3 {
                 let near = own_node.map_or_else(Arc::default, |node| s3::node_of(&node.config));
                 let local_port = own_node.map(|node| node.config.local_port.clone()).unwrap_or_default();
-                servers.spawn(gateway.serve(client(), near, local_port, context.clone(), shutdown.clone()));
+                let standing =
+                    own_node.map_or(&queue.config.standing, |node| &node.config.standing).subscribe();
+                servers.spawn(gateway.serve(
+                    client(),
+                    near,
+                    local_port,
+                    standing,
+                    context.clone(),
+                    stop_s3.clone(),
+                ));
             }
             if let Some(node) = own_node.filter(|_| config.minio.is_none()) {
                 let telling =

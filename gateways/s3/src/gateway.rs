@@ -1,6 +1,7 @@
 //! What all requests share, and the limits for all of them together.
 
 use std::sync::OnceLock;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use gossamer_client::memory::{Memory, Room};
@@ -24,6 +25,7 @@ use crate::bucket::Buckets;
 use crate::bucket::folders::BucketFolders;
 use crate::call::Call;
 use crate::closing::Closing;
+use crate::drain::Drain;
 use crate::error::S3Error;
 use crate::metrics::RequestMetrics;
 use crate::overload::count_proxied_share;
@@ -54,6 +56,9 @@ pub(crate) struct Gateway {
     pub(crate) metrics: RequestMetrics,
     pub(crate) scrapes: Scrapes,
     pub(crate) budget: Budget,
+    /// Whether the node of this machine has caught up since its start.
+    pub(crate) is_caught_up: AtomicBool,
+    pub(crate) drain: Drain,
     memory: Memory,
     transfers: Turns,
     listings: Turns,
@@ -86,6 +91,8 @@ impl Gateway {
             rechunk_jobs,
             scrapes: Scrapes::default(),
             budget,
+            is_caught_up: AtomicBool::new(false),
+            drain: Drain::default(),
             memory: Memory::new(budget.s3_transfers.requests, budget.s3_transfers.spare_chunks),
             transfers: Turns::new(budget.s3_transfers.requests, STANDSTILL_TIMEOUT),
             listings: Turns::new(budget.s3_listings, STANDSTILL_TIMEOUT),

@@ -1,5 +1,6 @@
 //! MinIO's health paths, which compose files and `mc ready` ask for. A signed request for such a path means an object, as any other does.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use gossamer_proto::health::Health;
@@ -20,6 +21,8 @@ const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(3);
 pub(crate) enum Probe {
     /// Whether the gateway answers.
     Live,
+    /// Whether this machine has caught up since its start, and hears a leader. A full disk does not count: clients have to delete.
+    Node,
     Reads,
     ReadsAndWrites,
     /// Whether the cluster would also work with one machine less.
@@ -37,6 +40,7 @@ impl Probe {
         let is_maintenance = query.split('&').any(|pair| pair == "maintenance=true");
         match name {
             "live" => Some(Probe::Live),
+            "node" => Some(Probe::Node),
             "cluster" | "cluster/read" if is_maintenance => Some(Probe::Maintenance),
             "ready" | "cluster" => Some(Probe::ReadsAndWrites),
             "cluster/read" => Some(Probe::Reads),
@@ -57,7 +61,10 @@ impl Probe {
             return status(StatusCode::SERVICE_UNAVAILABLE);
         };
         let health = Health::of(&description);
+        let is_caught_up = gateway.is_caught_up.load(Ordering::Relaxed);
         status(match self {
+            Probe::Node if is_caught_up && health.outage.is_none() => StatusCode::OK,
+            Probe::Node => StatusCode::SERVICE_UNAVAILABLE,
             Probe::Reads if health.reads.is_ok() => StatusCode::OK,
             _ if !health.is_ready() => StatusCode::SERVICE_UNAVAILABLE,
             Probe::Maintenance if health.tolerates == 0 => StatusCode::PRECONDITION_FAILED,

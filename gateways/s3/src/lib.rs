@@ -8,7 +8,7 @@
 //! - `skew`, `closing`: warn of wrong clocks, and of what the next level refuses; `metrics`: counts and times requests; `health`, `admin`: MinIO's own paths
 //! - `dialect`: MinIO's answers; `scrape`: its metrics; `bearer`: the token for them; `start_files`: what a restart would read
 //! - `sts`: gives temporary credentials; `encryption`: answers for disks that are encrypted
-//! - `overload`: who waits, and who is refused
+//! - `overload`: who waits, and who is refused; `drain`: lets requests finish before a stop
 //! - `body`: the content of a request, and the checks of its length, signatures and checksums
 //! - `object`, `form`, `upload`, `bucket`, `version`, `lock`: carry out requests; `lifecycle`: removes expired objects
 //! - `answer`, `error`, `xml`, `text`: the formats of S3; `envelope`: of `mc admin`; [`import`]: reads them for `gossamer import`
@@ -35,6 +35,7 @@ mod bucket;
 mod call;
 mod closing;
 mod dialect;
+mod drain;
 mod encryption;
 #[doc(hidden)]
 pub mod envelope;
@@ -158,6 +159,16 @@ impl Server {
         self.gateway.scrapes.is_public.store(true, std::sync::atomic::Ordering::Relaxed);
     }
 
+    /// Lets `/minio/health/node` succeed from now on.
+    pub fn note_caught_up(&self) {
+        self.gateway.is_caught_up.store(true, std::sync::atomic::Ordering::Relaxed);
+    }
+
+    /// Closes each connection after its current request, for good, and waits a few seconds for that.
+    pub async fn drain(&self) {
+        self.gateway.drain.run().await;
+    }
+
     /// Accepts connections, and carries out lifecycle rules, until `stop`. [`Bound::with_end`] ends the connections.
     pub async fn serve(&self, bound: Bound, stop: CancellationToken) {
         let rules = lifecycle::work::run(self.config.clone(), self.day);
@@ -240,6 +251,7 @@ async fn requests(
     transport: Transport,
     buffer_bytes: usize,
 ) {
+    let mut open = gateway.drain.add_connection();
     let service = service_fn(move |mut request: hyper::Request<_>| {
         request.extensions_mut().insert(transport);
         request.extensions_mut().insert(access::sender::Peer(from));
@@ -248,8 +260,16 @@ async fn requests(
     });
     let mut connection = http1::Builder::new();
     connection.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT).max_buf_size(buffer_bytes);
+    let mut serving = std::pin::pin!(connection.serve_connection(TokioIo::new(stream), service));
+    let served = tokio::select! {
+        served = serving.as_mut() => served,
+        () = open.until_draining() => {
+            serving.as_mut().graceful_shutdown();
+            serving.await
+        }
+    };
     // A connection that breaks only matters to the client.
-    if let Err(error) = connection.serve_connection(TokioIo::new(stream), service).await {
+    if let Err(error) = served {
         tracing::debug!(%error, "a connection of an S3 client has ended");
     }
 }
@@ -289,6 +309,23 @@ mod tests {
         served.unwrap();
         let metrics = gateway.world.metrics.scrape().to_string();
         assert!(metrics.contains(r#"requests_total{operation="ListObjects",status="499"} 1"#), "{metrics}");
+    }
+
+    /// A request that has begun when the gateway is drained is still answered. Then its connection is closed.
+    #[tokio::test]
+    async fn drained_after_the_answer() {
+        let (gateway, _queue) = gateway().await;
+        let (mut client, stream) = duplex(16);
+        let ask = async {
+            client.write_all(b"GET /minio/health/live HTTP/1.1\r\nhost: s3\r\n\r\n").await.unwrap();
+            let mut answer = String::from(char::from(client.read_u8().await.unwrap()));
+            tokio::join!(gateway.drain.run(), client.read_to_string(&mut answer)).1.unwrap();
+            answer
+        };
+        let served = timeout(HEAD_TIMEOUT / 2, requests(gateway.clone(), FROM, stream, Transport::Tls, 8192));
+        let (served, answer) = tokio::join!(served, ask);
+        served.unwrap();
+        assert!(answer.starts_with("HTTP/1.1 200") && answer.ends_with("\r\n\r\n"), "{answer}");
     }
 
     /// A client that sends everything before it reads the answer learns why it was refused.

@@ -6,15 +6,17 @@ use std::time::Duration;
 
 use gossamer_client::Config as ClientConfig;
 use gossamer_proto::identity::trust::Trust;
+use gossamer_proto::report::standing::Standing;
 use gossamer_proto::transport::local_port::LocalPort;
 use gossamer_s3::{CLUSTER_TIMEOUT, DAY, PORT, Server};
 use gossamer_world::World;
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::exposure::{Context, Listener, Port};
 use crate::minio::Setup;
 use crate::place::{self, ProgramPort};
-use crate::{Config, Error};
+use crate::{Config, Error, notify};
 
 /// The port of S3, with and without encryption.
 const S3: ProgramPort = ProgramPort { option: "--s3", port: PORT, encrypted_by: "--cert and --key" };
@@ -51,11 +53,13 @@ impl Gateway {
     }
 
     /// Serves until shutdown, whenever S3 is on, or until a request to restart. Content is read from the node `near` if possible.
+    /// The health checks tell its `standing`.
     pub(crate) async fn serve(
         self,
         client: ClientConfig,
         near: Arc<AtomicU64>,
         local_port: LocalPort,
+        standing: watch::Receiver<Standing>,
         context: Arc<Context>,
         shutdown: CancellationToken,
     ) -> Result<(), Error> {
@@ -75,7 +79,15 @@ impl Gateway {
             shutdown.cancel();
             restart
         };
-        let ((), restart) = tokio::join!(serving, restarting);
+        let catching_up = shutdown.run_until_cancelled(async {
+            notify::until_ready(standing).await;
+            server.note_caught_up();
+        });
+        let ((), restart, _) = tokio::join!(Box::pin(serving), restarting, catching_up);
+        // Only in MinIO mode do the other servers wait for this one.
+        if self.setup.is_some() {
+            server.drain().await;
+        }
         restart.map_or(Ok(()), |()| Err(Error::Restart))
     }
 }

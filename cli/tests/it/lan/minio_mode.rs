@@ -191,9 +191,11 @@ fn further_machines() {
 
     lab.end("h1");
     assert_eq!(request("GET", third, "app/a"), 200);
-    lab.end("h2");
     let health = |name| ask(&lab, &format!("{third}/minio/health/{name}"), &[]);
+    wait("the third machine to serve", || (health("node") == 200).then_some(()));
+    lab.end("h2");
     wait("the last machine not to be ready", || (health("ready") == 503).then_some(()));
+    wait("the last machine to miss a leader", || (health("node") == 503).then_some(()));
     assert_eq!(health("live"), 200);
 }
 
