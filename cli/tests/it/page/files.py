@@ -165,10 +165,11 @@ def gives(page):
     friend = person(page.context.browser)
     assert friend.goto(link).text() == "odd"
     assert fetched(f"{link.rsplit('/', 1)[0]}/other") == 404
-    page.keyboard.press("Escape")
+    page.get_by_role("dialog", name="The link is ready").get_by_role("button", name="Close").click()
     page.keyboard.press("Escape")
     page.get_by_role("button", name="Links").click()
-    page.get_by_role("button", name="End the link").click()
+    page.get_by_role("button", name="End the link to").click()
+    page.get_by_role("button", name="End the link", exact=True).click()
     shown(page, "There are none.")
     page.keyboard.press("Escape")
     friend.goto(link)

@@ -60,7 +60,7 @@ def shares(page):
     page.get_by_role("img", name="QR code").wait_for()
     friend = person(page.context.browser, ignore_https_errors=True)
     friend.goto(page.get_by_label("Link", exact=True).input_value())
-    page.keyboard.press("Escape")
+    page.get_by_role("dialog", name="The link is ready").get_by_role("button", name="Close").click()
     shown(friend, "<b>long")
     for folder in ("A long holiday", "Rome"):
         friend.get_by_role("link", name=folder).click()

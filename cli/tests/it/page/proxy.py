@@ -97,7 +97,7 @@ def s3(anna):
     press(anna, "Connect aws")
     press(anna, "Make the key")
     lines = anna.get_by_label("Lines for a shell").input_value()
-    anna.keyboard.press("Escape")
+    anna.get_by_role("dialog").get_by_role("button", name="Close").click()
     shell(f"{lines}aws --endpoint-url https://s3.lan --ca-bundle proxy.pem s3 cp film 's3://files/s3/{NAME}' --metadata a_b=c")
     assert gossamer("cat", f"files/s3/{NAME}") == FILM
     assert "public-url" in shell("curl -ks -H 'Host: files.lan' https://10.1.0.1:4070/files/film")
@@ -108,7 +108,7 @@ def drive(anna):
     press(anna, "Connect Network drive")
     press(anna, "Make the password")
     assert anna.get_by_label("User name").input_value() == "anna"
-    anna.keyboard.press("Escape")
+    anna.get_by_role("dialog").get_by_role("button", name="Close").click()
     visit(anna, "account")
     press(anna, "End anna’s SMB password")
     press(anna, "End it")
@@ -119,7 +119,7 @@ def drive(anna):
     anna.get_by_label("Device or app").fill("<b>Pixel")
     press(anna, "Make the password")
     assert anna.get_by_label("Address").input_value() == "https://files.lan/store/dav/"
-    anna.keyboard.press("Escape")
+    anna.get_by_role("dialog").get_by_role("button", name="Close").click()
     assert b"<b>Pixel" in gossamer("session", "ls")
 
 
