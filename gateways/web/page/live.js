@@ -38,7 +38,7 @@ export class LiveSection {
   /**
    * @param {string} path
    * @param {(answer: any) => unknown} draw returns the children of the element
-   * @param {{everyMs?: number}} [options]
+   * @param {{everyMs?: number}} [options] with `Infinity`, only `refresh` asks again
    */
   constructor(path, draw, { everyMs = EVERY_MS } = {}) {
     this.#path = path;
@@ -87,6 +87,7 @@ export class LiveSection {
   }
 
   #schedule() {
+    if (this.#everyMs === Infinity) return;
     this.#timer = setTimeout(() => (document.hidden ? this.#schedule() : this.refresh()), this.#everyMs);
   }
 
