@@ -14,9 +14,6 @@ import { isSending, resume, whenIdle } from './upload.js';
 /** @typedef {{name: string, id: string, stored_bytes: number, modified_ms: number, plan: ?{size: number}}} Upload */
 /** @typedef {{uploads: Upload[], has_more: boolean}} Uploads */
 
-/** The pause between two requests of the dialog, in ms. Each lists all parts. */
-const EVERY_MS = 10_000;
-
 /** One folder is open at a time, so only the last notice is kept up to date. */
 let refreshNotice = () => {};
 whenIdle(() => refreshNotice());
@@ -64,7 +61,8 @@ class UploadsDialog {
   /** @param {string} prefix */
   constructor(prefix) {
     this.#prefix = prefix;
-    this.#section = new LiveSection(makePath(prefix), (answer) => this.#draw(answer), { everyMs: EVERY_MS });
+    // Each request lists all parts, which is too expensive to be polled.
+    this.#section = new LiveSection(makePath(prefix), (answer) => this.#draw(answer), { everyMs: Infinity });
     /** @type {HTMLDialogElement} */
     this.dialog = open('Unfinished uploads', [this.#error, this.#section.element, this.#picker], { wide: true });
     this.dialog.addEventListener('close', () => {
