@@ -75,7 +75,8 @@ function commandLine(done) {
     act: async () => {
       const { key } = await request('POST', '/api/sessions', { password: value() });
       dialog.close();
-      open('Use the command line', [el('p', {}, coded('Run `gossamer login`, and paste this key. It works for 30 days.')), copyable(key, 'The key for the command line')]);
+      const help = el('p', {}, coded('Run `gossamer login`, and paste this key. It works for 30 days, and is shown only once.'));
+      open('Use the command line', [help, copyable(key, 'The key for the command line')], { secret: true });
       done();
     },
   });
