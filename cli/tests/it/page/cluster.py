@@ -63,7 +63,7 @@ def forgets(browser):
     page.clock.install()
     page.goto(MACHINES[0])
     sign_in(page, token)
-    page.get_by_role("link", name="Cluster").click()
+    page.get_by_role("link", name="Cluster", exact=True).click()
     page.get_by_role("link", name="Add a machine").click()
     page.get_by_label("The token").fill(token)
     page.keyboard.press("Enter")
@@ -80,7 +80,7 @@ def forgets(browser):
 
 def remembers(page):
     """The graphs show the last hour as lines and in words, and the time under the pointer."""
-    page.get_by_role("link", name="Cluster").click()
+    page.get_by_role("link", name="Cluster", exact=True).click()
     traffic = r"Throughput .* at most [\d.]+ [KMG]iB.s", r"Requests .* at most (?!0.s)"
     for graph in (*traffic, r"Latency .* at most [\d.,]+ ms", r"Room used .* at most [\d.]+ [MG]iB"):
         page.get_by_role("img", name=re.compile(graph)).wait_for()

@@ -77,7 +77,7 @@ with chromium() as browser:
     for one in (page, other):
         shown(one, re.compile("does not respond. Files are safe; the cluster can lose no further machine"), SENT_WITHIN_MS)
         assert one.locator("#advice").inner_text()
-    page.get_by_role("link", name="Cluster").click()
+    page.get_by_role("link", name="Cluster", exact=True).click()
     page.locator(".machine.dead").wait_for()
     assert page.locator(".machine.alive").count() == 2
     assert not first.faults + page.faults + other.faults, first.faults + page.faults + other.faults

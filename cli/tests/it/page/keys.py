@@ -19,7 +19,7 @@ def signs_in(page):
     sign_in(page, token)
     page.get_by_role("button", name="Upload files").wait_for()
     assert page.context.request.get(f"{MACHINES[0]}/api/files").status == 401, "the cookie alone is not enough"
-    page.get_by_role("link", name="Cluster").click()
+    page.get_by_role("link", name="Cluster", exact=True).click()
     page.get_by_role("link", name="Add a machine").click()
     page.get_by_label("The token").fill(token)
     page.keyboard.press("Enter")
@@ -69,7 +69,7 @@ def ends_today(browser):
 
 def settles(page, other):
     """The owner changes a setting and makes a key. With that key, only its folder is shown, until it ends."""
-    page.get_by_role("link", name="Settings").click()
+    page.get_by_role("link", name="Settings", exact=True).click()
     page.get_by_text("Rare settings").click()
     page.get_by_label("scrub-rate").fill("30MiB")
     page.keyboard.press("Enter")
@@ -80,7 +80,7 @@ def settles(page, other):
     shown(page, "After, with copies 2: capacity")
     page.get_by_role("button", name="Cancel").click()
     assert gossamer("config", "get", "copies").strip() == b"all"
-    page.get_by_role("link", name="Alerts").click()
+    page.get_by_role("link", name="Alerts", exact=True).click()
     page.get_by_role("button", name="New receiver").click()
     page.get_by_label("Name", exact=True).fill("phone")
     page.get_by_label("URL", exact=True).fill("http://127.0.0.1:9/secret")
@@ -92,7 +92,7 @@ def settles(page, other):
     page.get_by_role("button", name="Remove phone").click()
     page.get_by_role("button", name="Remove", exact=True).click()
     shown(page, "nobody is notified")
-    page.get_by_role("link", name="People").click()
+    page.get_by_role("link", name="People", exact=True).click()
     page.get_by_role("button", name="New key").click()
     page.get_by_label("For whom").fill("anna")
     page.get_by_label("Folder", exact=True).fill("trips/")
@@ -123,7 +123,7 @@ def settles(page, other):
 def groups(page):
     """The owner makes a group, invites a person into it, and sees in a folder's menu that she has access."""
     gossamer("put", "dot.png", "taxes/2026/scan.png")
-    page.get_by_role("link", name="People").click()
+    page.get_by_role("link", name="People", exact=True).click()
     page.get_by_role("button", name="New group").click()
     page.get_by_label("Name", exact=True).fill("Tax Office")
     page.get_by_role("button", name="Make the group").click()
@@ -143,7 +143,7 @@ def groups(page):
     page.get_by_role("button", name="Who has access").click()
     shown(page, "gossamer group leave tax-office dora")
     page.keyboard.press("Escape")
-    page.get_by_role("link", name="People").click()
+    page.get_by_role("link", name="People", exact=True).click()
     page.get_by_role("button", name="Members of @tax-office").click()
     page.get_by_label("dora", exact=True).uncheck()
     page.get_by_role("button", name="Save").click()

@@ -25,7 +25,7 @@ def recovers(page):
     page.reload()
     page.get_by_role("button", name="Sign out").wait_for()
     page.route("**/page/settings.js", lambda route: route.abort(), times=1)
-    page.get_by_role("link", name="Settings").click()
+    page.get_by_role("link", name="Settings", exact=True).click()
     page.get_by_role("button", name="Try again").click()
     page.get_by_label("Undo period").wait_for()
 
@@ -33,7 +33,7 @@ def recovers(page):
 def talks(page, other):
     """Two people at two machines."""
     for one in (page, other):
-        one.get_by_role("link", name="Topics").click()
+        one.get_by_role("link", name="Topics", exact=True).click()
         shown(one, "Following all topics")
     page.get_by_label("Write to").fill("press/notes")
     page.get_by_label("Your name").fill("anna")

@@ -47,7 +47,7 @@ def interrupt(page, path):
         drop(page, path)
     page.reload()
     page.unroute_all()
-    shown(page, "1 unfinished upload takes 17 MB")
+    shown(page, "1 unfinished upload takes 16.0 MiB")
 
 
 def resumes_only_the_same_content(page):
