@@ -227,7 +227,10 @@ export class Folder {
 
   searched() {
     clearTimeout(this.typing);
+    const { hash } = location;
     this.typing = setTimeout(() => {
+      // The user has left, and `hashchange` has not fired yet.
+      if (location.hash !== hash) return;
       history.replaceState(null, '', `#/files/${encoded(this.prefix)}${query({ search: this.search.value.trim() })}`);
       this.follow(location.hash.slice('#/files/'.length));
     }, TYPING_MS);
