@@ -98,7 +98,7 @@ def shows(page):
     size = guest.get_by_role("link", name="<b>film.bin").locator("small").inner_text()
     assert size == "17.0 MiB", f"{size} is not in the units of the owner's page"
     visit(page, "keys")
-    links = page.get_by_role("region", name="Links").get_by_role("listitem")
+    links = page.get_by_role("region", name="Links").get_by_role("row")
     links.filter(has_text="For uploads").wait_for()
     protected = links.filter(has_text="party/night/").filter(has_text="with a password")
     assert protected.get_by_role("button").all_inner_texts() == ["End"]
