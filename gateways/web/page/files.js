@@ -148,6 +148,8 @@ export class Folder {
   }
 
   leaveFile() {
+    // The `hashchange` of the last step may not have fired yet.
+    if (this.viewed && this.opened) this.viewed.last = this.opened.name;
     this.opened = null;
     if (this.cameFromHere) history.back();
     else location.replace(`#/files/${encoded(this.prefix)}`);
