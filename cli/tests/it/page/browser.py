@@ -21,6 +21,8 @@ FLAGS = [
 
 # Longest wait for anything that the page shows, in ms. Other tests may run on the same machine.
 PATIENCE_MS = 30_000
+# The same for a part of a large file, which a debug build stores slowly.
+PART_MS = 120_000
 
 folder, token = Path(sys.argv[1]), os.environ["GOSSAMER_TOKEN"]
 

@@ -10,6 +10,7 @@ import sys
 from urllib.parse import urlsplit
 
 from browser import (
+    PART_MS,
     chromium,
     drop,
     gossamer,
@@ -66,7 +67,7 @@ with chromium() as browser:
     held = [hold_second_part(page) for page in (owner, guest)]
     drop(owner, made("owner.bin", films["owner.bin"]))
     guest.locator("input").set_input_files(made("guest.bin", films["guest.bin"]))
-    until(owner, lambda: all(held))
+    until(owner, lambda: all(held), PART_MS)
 
     kill()
     for [route] in held:

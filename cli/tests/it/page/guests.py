@@ -4,7 +4,7 @@ import os
 import struct
 import zlib
 
-from browser import fetched, gossamer, made, person, row, shown, until, visit
+from browser import PART_MS, fetched, gossamer, made, person, row, shown, until, visit
 
 PHONE = {"viewport": {"width": 390, "height": 700}, "is_mobile": True, "has_touch": True, "ignore_https_errors": True}
 PHOTOS = 12
@@ -54,7 +54,7 @@ def receives(page):
     held = []
     guest.route("**/uploads/*/2", lambda route: held.append(route), times=1)
     guest.locator("input").set_input_files(files)
-    until(guest, lambda: held)
+    until(guest, lambda: held, PART_MS)
     shown(guest, f"{PHOTOS} of {PHOTOS + 2} files sent")
     assert 0.8 < guest.locator("progress").evaluate("bar => bar.position") < 1
     held[0].abort()

@@ -5,6 +5,7 @@ import os
 from urllib.parse import urlsplit
 
 from browser import (
+    PART_MS,
     drop,
     gossamer,
     made,
@@ -43,7 +44,7 @@ def note_first_parts(page):
 def interrupt(page, path):
     """Reloads when the first part is stored."""
     page.route(lambda url: is_part(url, 2), lambda route: route.abort())
-    with page.expect_response(lambda response: is_part(response.url, 1) and response.ok):
+    with page.expect_response(lambda response: is_part(response.url, 1) and response.ok, timeout=PART_MS):
         drop(page, path)
     page.reload()
     page.unroute_all()
@@ -57,7 +58,7 @@ def resumes_only_the_same_content(page):
     with page.expect_file_chooser() as chooser:
         press(page, f"Resume {FOLDER}same.bin")
     chooser.value.set_files(made("uploads/same.bin", film))
-    shown(page, "1 file stored")
+    shown(page, "1 file stored", PART_MS)
     assert len(sent) == 1 and gossamer("cat", f"{FOLDER}same.bin") == film, sent
 
     path = made("uploads/other.bin", film)
@@ -67,7 +68,7 @@ def resumes_only_the_same_content(page):
     path.write_bytes(other)
     os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
     drop(page, path)
-    shown(page, "1 file stored")
+    shown(page, "1 file stored", PART_MS)
     assert gossamer("cat", f"{FOLDER}other.bin") == other
     page.locator("#tray").get_by_role("button", name="Close").click()
     press(page, "Show unfinished uploads")
@@ -107,14 +108,14 @@ def guest_resumes(browser, url):
     guest.goto(f"{url.rstrip('/')}/share/{link.split('/share/')[1]}")
     sent = note_first_parts(guest)
     guest.route(lambda url: is_part(url, 2), lambda route: route.abort())
-    with guest.expect_request(lambda request: is_part(request.url, 2)):
+    with guest.expect_request(lambda request: is_part(request.url, 2), timeout=PART_MS):
         guest.locator("input").set_input_files(made("uploads/guest.bin", film))
     again = guest.get_by_role("button", name="Try again")
     until(guest, lambda: guest.clock.run_for(5000) or again.is_visible())
     assert len(list_unfinished()) == 1
     guest.unroute_all()
     again.click()
-    shown(guest, "1 file sent. Thank you!")
+    shown(guest, "1 file sent. Thank you!", PART_MS)
     assert len(sent) == 1 and gossamer("cat", f"{FOLDER}guest.bin") == film, sent
     guest.context.close()
 
