@@ -7,7 +7,7 @@ use gossamer_cluster_node::storage::disks::own_dir;
 use gossamer_machine::Error;
 use gossamer_machine::folders::{check_unlocked, disks};
 use gossamer_proto::report::disk::{is_out, use_name};
-use gossamer_proto::v1::{DiskReports, DiskUse};
+use gossamer_proto::v1::{DiskReport, DiskReports, DiskUse};
 
 use super::DataFolder;
 use crate::args::Common;
@@ -27,9 +27,9 @@ pub(super) async fn drain(common: &Common, folder: &DataFolder, path: &Path) -> 
         change(folder, path, |dir, _| disks::edit(dir, |_| Ok::<(), Error>(())).map(|edited| edited.1))
             .await?;
     let checked = |state: &DiskReports| {
-        folder.report(state, path).map_or(Some(Ok(0)), |disk| {
-            (disk.state() != DiskUse::Opening).then(|| count_bytes_to_move(state, disk))
-        })
+        folder
+            .report(state, path)
+            .map_or(Some(Ok(0)), |disk| (disk.state() != DiskUse::Opening).then(|| count_bytes(state, disk)))
     };
     let bytes = folder.until(revision, checked).await?;
     let bytes = bytes.ok_or_else(|| {
@@ -55,6 +55,16 @@ pub(super) async fn drain(common: &Common, folder: &DataFolder, path: &Path) -> 
     })?;
     let result = if is_folder { "keeps only small files from now on" } else { "is no longer used" };
     finish(common, folder, path, &format!("{shown} {result}; {} moved", size::bytes(bytes))).await
+}
+
+/// Returns how much has to move. If the disk can only be given up, the refusal names the option for that.
+fn count_bytes(state: &DiskReports, disk: &DiskReport) -> Result<u64, Failure> {
+    match count_bytes_to_move(state, disk) {
+        Err(error) if is_out(disk) && !disk.is_locked => {
+            Err(Failure::new(REFUSED, format!("{} with --lost", error.message)))
+        }
+        counted => Ok(counted?),
+    }
 }
 
 /// Asks before a disk is given up that the node is using, or that is only locked.

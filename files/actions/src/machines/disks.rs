@@ -15,10 +15,7 @@ pub fn count_bytes_to_move(state: &DiskReports, disk: &DiskReport) -> Result<u64
         return refused(format!("{path} is locked: {}", disk.why));
     }
     if is_out(disk) {
-        return refused(format!(
-            "{path} is {}, so its chunks cannot be moved; --lost gives it up",
-            use_name(disk)
-        ));
+        return refused(format!("{path} is {}, so its chunks cannot be moved; give it up", use_name(disk)));
     }
     let others = || state.disks.iter().filter(|other| other.path != disk.path);
     let is_last = others().all(|other| other.is_data_folder || other.state() == DiskUse::Leaving);
