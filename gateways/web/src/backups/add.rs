@@ -5,9 +5,8 @@ use gossamer_proto::v1::{NewBackupBucket, NewBackupJob, new_backup_job};
 use hyper::Response;
 use serde::{Deserialize, Serialize};
 
-use super::{CALL_TIMEOUT, connect};
+use super::{CALL_TIMEOUT, connect, find_machine};
 use crate::answer::json;
-use crate::member::Member;
 use crate::page::Page;
 use crate::refusal::Refusal;
 
@@ -64,14 +63,14 @@ impl From<NewJob> for NewBackupJob {
 }
 
 pub(super) async fn prepare(page: &Page, job: NewJob) -> Result<Response<Body>, Refusal> {
-    let machine = Member::find(page, job.machine).await?;
+    let machine = find_machine(page, job.machine).await?;
     let prepared = machine.call(CALL_TIMEOUT, connect(&machine).prepare(NewBackupJob::from(job))).await?;
     let warning = Some(prepared.warning).filter(|warning| !warning.is_empty());
     Ok(json(&PreparedResponse { key: prepared.key, keeps: prepared.retention, warning }))
 }
 
 pub(super) async fn add(page: &Page, job: NewJob) -> Result<(), Refusal> {
-    let machine = Member::find(page, job.machine).await?;
+    let machine = find_machine(page, job.machine).await?;
     machine.call(CALL_TIMEOUT, connect(&machine).add(NewBackupJob::from(job))).await?;
     Ok(())
 }

@@ -13,9 +13,8 @@ use gossamer_world::alerts::one_line;
 use hyper::Response;
 use serde::Serialize;
 
-use super::{CALL_TIMEOUT, JobRequest, RemoteJob, connect, find_node, parse_id};
+use super::{CALL_TIMEOUT, JobRequest, RemoteJob, connect, find_machine, find_node, parse_id};
 use crate::answer::json;
-use crate::member::Member;
 use crate::page::Page;
 use crate::refusal::Refusal;
 use crate::session::Session;
@@ -137,7 +136,7 @@ pub(super) async fn list(page: &Page, session: &Session) -> Result<Response<Body
 }
 
 async fn describe(page: &Page, node: u64, jobs: &[BackupJob]) -> Result<Vec<BackupJobDetails>, Refusal> {
-    let machine = Member::find(page, node).await?;
+    let machine = find_machine(page, node).await?;
     let request = DescribeBackupJobs { jobs: jobs.to_vec() };
     Ok(machine.call(DESCRIBE_TIMEOUT, connect(&machine).describe(request)).await?.jobs)
 }

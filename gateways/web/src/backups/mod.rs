@@ -58,7 +58,7 @@ impl RemoteJob {
             let why = "the machine of this backup job does not answer, or the job has been removed";
             return Err(Refusal::new(RefusalKind::Unavailable, why));
         };
-        Ok(RemoteJob { id, machine: Member::find(page, node).await? })
+        Ok(RemoteJob { id, machine: find_machine(page, node).await? })
     }
 
     fn to_id(&self) -> BackupJobId {
@@ -114,6 +114,15 @@ fn find_node(description: &Description, job: &[u8]) -> Option<u64> {
     reports
         .find(|report| report.backup_progress.iter().any(|progress| progress.id == job))
         .map(|report| report.id)
+}
+
+/// Finds the machine of a node. It serves its jobs only if the cluster has a token.
+async fn find_machine(page: &Page, node: u64) -> Result<Member, Refusal> {
+    if page.clients.token().is_none() {
+        let why = "this cluster has no token, so only `gossamer backup` on its machine can do this";
+        return Err(Refusal::invalid(why));
+    }
+    Box::pin(Member::find(page, node)).await
 }
 
 fn connect(machine: &Member) -> BackupJobsClient<NodeChannel> {
