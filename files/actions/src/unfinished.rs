@@ -18,8 +18,8 @@ use crate::names::is_file;
 use crate::text::size;
 use crate::{Consequences, Error, usage};
 
-/// Gateways keep records of their own here, such as sign-outs, whose names look like those of uploads.
-const GATEWAY_RECORDS: &str = "0.0.0.0/";
+/// Gateways keep records of their own in this bucket, such as sign-outs, whose names look like those of uploads.
+pub const GATEWAY_BUCKET: &str = "0.0.0.0";
 
 /// An upload, or the parts that one has left behind. In JSON, fields are only ever added.
 #[derive(Clone, Debug, Serialize)]
@@ -39,7 +39,7 @@ impl Upload {
     /// What one record says about its upload. `None` if it belongs to none.
     fn of_record(record: &Listed) -> Option<Upload> {
         let (name, rest) = internal::upload_parts(&record.name)?;
-        if name.starts_with(GATEWAY_RECORDS) {
+        if name.split_once('/').is_some_and(|(bucket, _)| bucket == GATEWAY_BUCKET) {
             return None;
         }
         let id = rest.split_once(MARK).map_or(rest, |(id, _)| id);

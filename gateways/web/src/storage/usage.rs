@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use gossamer_actions::quota::Quota;
 use gossamer_actions::text::size;
+use gossamer_actions::unfinished::GATEWAY_BUCKET;
 use gossamer_client::Client;
 use gossamer_client::history::Bucket;
 use gossamer_client::quota::Quotas;
@@ -88,6 +89,11 @@ pub(super) async fn list(client: &Client) -> Result<Response<Body>, Refusal> {
     for bucket in histories.iter().filter(|bucket| has_history_to_show(bucket)) {
         rows.entry(&bucket.name).or_default().add_history(bucket);
     }
+    // Its uploads are the gateways' own records. It is shown only if somebody has stored files there.
+    if let Some(row) = rows.get_mut(GATEWAY_BUCKET) {
+        row.uploads = Amount::default();
+    }
+    rows.retain(|name, row| *name != GATEWAY_BUCKET || row.sum_bytes() > 0);
     let mut buckets: Vec<Row> =
         rows.into_iter().map(|(name, row)| Row { name: name.to_owned(), ..row }).collect();
     buckets.sort_by_key(|row| Reverse(row.sum_bytes()));
