@@ -51,6 +51,7 @@ const COMMANDS: &[Translation] = &[
     // People and alerts
     ("; `gossamer group ls` lists them", ""),
     ("; `gossamer alert ls` lists them", ""),
+    ("`gossamer alert test *` tries", "“Test” under Alerts tries"),
     ("; `gossamer key add` creates one", ""),
     ("; `gossamer invite` makes one", "; invite them first"),
     (", which `gossamer invite * --reset` makes", ""),
