@@ -63,7 +63,7 @@ async function look() {
   if (!found) {
     const others = (now.cluster?.machines ?? []).filter((machine) => machine.http && machine.id !== now.home);
     // The page's own machine may only have been slow. It is then among the others under its address, and must not lose its name to that.
-    const answers = others.length ? ['', ...others.map((machine) => machine.http.replace(/\/$/, ''))].map(question) : [];
+    const answers = ['', ...others.map((machine) => machine.http.replace(/\/$/, ''))].map(question);
     // Uploads can continue only at a machine that accepts them from this browser, so such a machine is preferred.
     const takers = answers.map((answer) => answer.then((one) => (one.base === '' || one.cluster.takes_uploads ? one : Promise.reject(new Error('takes no uploads')))));
     found = await Promise.any(takers).catch(() => Promise.any(answers)).catch(() => null);
