@@ -17,8 +17,8 @@ export async function confirmAndSend({ title, button, method, path, body = {}, t
   const send = () => ask(method, path, { ...body, confirmed: question !== null }, { timeout });
   if (!lines.length && question === null) return { answer: await send() };
   const content = [
-    el('ul.consequences', {}, lines.map((line) => el('li', {}, coded(capitalize(line))))),
-    question !== null && el('p', {}, coded(`${capitalize(question)}?`)),
+    el('ul.consequences', {}, lines.map((line) => el('li', {}, coded(capitalize(line, title))))),
+    question !== null && el('p', {}, coded(`${capitalize(question, title)}?`)),
   ];
   /** @type {{answer: any} | null} */
   let sent = null;
@@ -30,7 +30,13 @@ export async function confirmAndSend({ title, button, method, path, body = {}, t
   return sent;
 }
 
-/** @param {string} text */
-function capitalize(text) {
+/**
+ * Leaves a name at the beginning as it is: a word with other signs than letters, or the one with which the title ends.
+ * @param {string} text
+ * @param {string} title
+ */
+function capitalize(text, title) {
+  const [word] = text.split(' ');
+  if (!/^\p{L}+[,:]?$/u.test(word) || title.endsWith(` ${word}`)) return text;
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
