@@ -127,7 +127,7 @@ function confirmKey(name, { key, keeps, warning }, add) {
     el('p.soft', {}, `Whoever has the key and the backup has all files and secrets of the cluster. The job keeps these backups: ${keeps}. The first one begins at once.`),
     el('label.check', {}, el('input', { type: 'checkbox', required: true }), 'I have saved the key'),
   ];
-  askUser({ title: `Save the key of ${name}`, content, button: 'Start backing up', act: add });
+  askUser({ title: `Save the key of “${name}”`, content, button: 'Start backing up', act: add });
 }
 
 /**

@@ -29,7 +29,7 @@ export async function browseJob(job, begun) {
     dialog.close();
     begun();
   });
-  const dialog = open(`Backups of ${job.name}`, browser.element, { wide: true });
+  const dialog = open(`Browse “${job.name}”`, browser.element, { wide: true });
   dialog.addEventListener('close', () => browser.stop());
 }
 

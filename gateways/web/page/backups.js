@@ -56,11 +56,12 @@ export function show(main, path) {
   const refresh = () => live.refresh();
   /** @type {LiveSection} */
   const live = new LiveSection('/api/backups', ({ jobs }) => drawJobs(jobs, refresh), { everyMs: EVERY_MS });
-  const add = session.is_owner && actionButton('Add a backup', () => addJob(refresh), { kind: 'primary' });
+  const add = session.is_owner && !session.open && actionButton('Add a backup', () => addJob(refresh), { kind: 'primary' });
   main.append(el('section.keys', { 'aria-labelledby': 'backups' },
     el('div.heading', {}, el('h2', { id: 'backups' }, 'Backups'), add),
     el('p.soft', {}, 'A backup is an encrypted copy of the whole cluster, on a disk or at a storage provider. It outlasts fire, theft and mistakes.'),
     !session.is_owner && el('p.soft', {}, 'A backup contains every file and secret. To add or browse one, sign in with the token of the cluster.'),
+    session.open && el('p.soft', {}, coded('This cluster has no token, so add a backup in a terminal: `gossamer backup add NAME FOLDER`.')),
     live.element));
   if (path === 'add') {
     history.replaceState(null, '', '#/backups');
@@ -170,5 +171,5 @@ function drawActivity(activity, doing, title, stop) {
  */
 function confirmCheck(name, act) {
   const content = el('p', {}, 'The machine reads all backups of this job, which can take hours. A storage provider may charge for that. You can leave this screen meanwhile.');
-  askUser({ title: `Check ${name}?`, content, button: 'Check', act });
+  askUser({ title: `Check “${name}”?`, content, button: 'Check', act });
 }

@@ -5,7 +5,7 @@ import { el, showError } from './elements.js';
 import { findProvider } from './provider.js';
 
 /** The last answer of `/api/session`. */
-export let session = { signed_in: false, name: '', is_owner: false, is_administrator: false, has_password: false, is_bound: false, awaits_review: false, takes_passwords: false, has_root_user: false, needs: 'key', rights: [] };
+export let session = { signed_in: false, open: false, name: '', is_owner: false, is_administrator: false, has_password: false, is_bound: false, awaits_review: false, takes_passwords: false, has_root_user: false, needs: 'key', rights: [] };
 
 /** The entry of the browser's storage that changes when somebody signs in or out. */
 export const CHANGED = 'signed in or out';

@@ -11,7 +11,7 @@ import { mayAnywhere, session } from './session.js';
 const everybody = () => true;
 const isSignedIn = () => session.signed_in;
 // A cluster without a token lets all users of its machine in.
-const hasAccount = () => session.signed_in && !(/** @type {{open?: boolean}} */ (session).open);
+const hasAccount = () => session.signed_in && !session.open;
 const isAdministrator = () => session.signed_in && session.is_administrator;
 
 /** @type {Record<string, View>} */
