@@ -42,13 +42,16 @@ export function show(main, path) {
       mayAdd && el('button.primary', { type: 'button', onclick: addMachine }, 'Add a machine')),
     !session.is_owner && el('p.soft', {}, 'To change machines and disks, sign in with the token.'),
     live.element));
-  if (mayAdd && path === 'add') addMachine();
+  if (path === 'add') {
+    history.replaceState(null, '', '#/machines');
+    if (mayAdd) addMachine();
+  }
   return () => live.stop();
 }
 
 /** Whether the user is signed in with the token. A cluster may have none. */
 function hasToken() {
-  return session.is_owner && !('open' in session && session.open);
+  return session.is_owner && !session.open;
 }
 
 /**
@@ -56,12 +59,13 @@ function hasToken() {
  * @param {() => unknown} refresh
  */
 function drawAll(all, refresh) {
+  const machines = all.machines.toSorted((one, other) => one.name.localeCompare(other.name, undefined, { numeric: true }));
   const versions = new Set(all.machines.filter((machine) => machine.is_running).map((machine) => machine.version));
   return [
     versions.size > 1 && el('p.soft', {}, 'The machines run different versions. Upgrade the older ones, one at a time.'),
     all.rebuild_ms !== null && el('p', {}, `Missing copies are being rebuilt: about ${span(all.rebuild_ms / 1000)} left.`),
     all.conversion && drawConversion(all.conversion),
-    all.machines.map((machine) => drawMachine(machine, all, refresh)),
+    machines.map((machine) => drawMachine(machine, all, refresh)),
   ];
 }
 
