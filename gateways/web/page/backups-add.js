@@ -25,7 +25,7 @@ const INTERVALS = [[DAY_MS, 'Every day'], [HOUR_MS, 'Every hour'], [6 * HOUR_MS,
 export async function addJob(added) {
   /** @type {{machines: Machine[], jobs: unknown[]}} */
   const { machines, jobs } = await ask('GET', '/api/backups');
-  const name = makeInput({ required: true, autofocus: true, maxlength: 32, value: jobs.length ? '' : 'backup' });
+  const name = makeInput({ required: true, autofocus: true, maxlength: 32, value: jobs.length ? '' : 'main' });
   const machine = el('select', { required: true }, machines.map((one) => el('option', { value: one.id }, nameMachine(one, machines))));
   const target = makeTargetFields();
   const schedule = makeScheduleFields();
