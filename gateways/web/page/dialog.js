@@ -71,7 +71,7 @@ export function ask({ title, content = [], button, danger = false, cancellable =
       const stays = await act(event.target, dialog, stop.signal);
       if (stays !== 'stay') dialog.close();
     } catch (problem) {
-      showError(error, problem);
+      showError(error, problem).scrollIntoView({ block: 'nearest' });
     }
     setBusy(false);
     // A button loses the focus while it is disabled.

@@ -137,7 +137,7 @@ function drawButtons(key, { keys }, done) {
   const button = (label, fullLabel, act) => actionButton(label, act, { name: fullLabel });
   const role = key.is_administrator ? 'Remove administrator' : 'Make administrator';
   return [
-    !key.link && !key.policies && !key.is_administrator && button('Rights', `Rights of ${name}`, () => changeRights(key, done)),
+    holder !== 'link' && !key.policies && !key.is_administrator && button('Rights', `Rights of ${name}`, () => changeRights(key, done)),
     holder === 'group' && ownsAll && button('Members', `Members of ${name}`, () => changeMembers(keys, name, done)),
     canSignIn && ownsAll && button('Sessions', `Sessions of ${name}`, () => showSessions(key, done)),
     canSignIn && ownsAll && mayManage && button(holder === 'program' ? 'Invite' : 'Invite again', `Invite ${name} to choose a password`, () => invite(name, [], done)),

@@ -125,7 +125,7 @@ export class SettingField {
     const { name } = this.stored;
     try {
       const path = `/api/settings/${encodeURIComponent(name)}`;
-      const sent = await confirmAndSend({ title: `Change ${name}`, button: 'Change', method: 'PUT', path, body: { value } });
+      const sent = await confirmAndSend({ title: COMMON.get(name) ?? `Change ${name}`, button: 'Change', method: 'PUT', path, body: { value } });
       if (sent) await this.#refresh();
       if (this.#input.value === typed) this.#input.value = this.stored.value;
       this.#say(sent ? 'Saved' : '');

@@ -11,6 +11,7 @@ const USES = [['write', 'Reading and writing'], ['read', 'Only reading'], ['time
 /** @param {() => unknown} added */
 export function askForShare(added) {
   const { element, input: folder } = placeField('');
+  folder.autofocus = true;
   /** @type {HTMLInputElement} */
   const name = el('input', { maxlength: '80', autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false' });
   /** @type {HTMLSelectElement} */
@@ -19,7 +20,7 @@ export function askForShare(added) {
     title: 'Add a share', button: 'Add the share',
     content: [
       element,
-      field('Name', name, 'Letters, digits and ._- If it is left empty, the share is named after its folder.'),
+      field('Name', name, 'Letters, digits, dots, dashes and underscores. Without a name, the share is named after its folder.'),
       field('Use', use, 'A folder that does not exist is made. Time Machine fills the cluster unless its bucket has a quota.'),
     ],
     act: async () => {
