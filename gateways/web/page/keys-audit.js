@@ -63,5 +63,5 @@ export function showAuditLog(main) {
 
 /** @param {Change} change */
 function drawChange({ unix_ms: ms, by, text }) {
-  return [second(ms), by ?? el('span.soft', {}, 'token or cluster'), text];
+  return [el('time', {}, second(ms)), by ?? el('span.soft', {}, 'token or cluster'), text];
 }

@@ -2,7 +2,7 @@
 
 import { el } from './elements.js';
 
-/** Shows `items`, each a label and what it does. */
+/** Shows `items`, each a label and what it does. Returns the menu. */
 export function menu(label, items, button) {
   const close = () => box.close();
   const box = el('dialog.menu', { 'aria-label': label, onclick: close, onclose: () => box.remove() },
@@ -20,4 +20,5 @@ export function menu(label, items, button) {
   const fits = bottom + box.offsetHeight < innerHeight;
   box.style.left = `${Math.max(8, right - box.offsetWidth)}px`;
   box.style.top = `${fits ? bottom : Math.max(8, top - box.offsetHeight)}px`;
+  return box;
 }

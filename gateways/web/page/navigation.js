@@ -20,8 +20,9 @@ export function drawNavigation(current) {
   const groups = ['everyday', 'administration'].map((group) => el(`div.${group}`, {}, names.filter((name) => VIEWS[name].group === group).map(drawLink)));
   if (names.every((name) => ON_PHONES.includes(name))) return groups;
   const items = names.map((name) => [VIEWS[name].title, () => { location.hash = addressOf(name); }]);
+  const showAll = () => menu('Go to', items, all).classList.add('screens');
   /** @type {HTMLElement} */
-  const all = el('button.quiet.only-icon.narrow', { type: 'button', 'aria-label': 'Menu', 'aria-haspopup': 'menu', onclick: () => menu('Go to', items, all) }, icon('list'));
+  const all = el('button.quiet.only-icon.narrow', { type: 'button', 'aria-label': 'Menu', 'aria-haspopup': 'menu', onclick: showAll }, icon('list'));
   return [...groups, all];
 }
 

@@ -60,7 +60,7 @@ function drawOverview(overview, refresh) {
       cells: (share) => [share.name, share.folder, describeUse(share), describeAddress(share, overview), removeButton(share, refresh)],
       empty: 'There are no shares.',
     }),
-    el('h3', {}, 'Connected'),
+    el('h3.connected', {}, 'Connected'),
     drawTable({
       label: 'Connected',
       headings: ['Who', 'To', 'Since', 'State'],

@@ -106,7 +106,7 @@ function makeOptionFields({ every, time_of_day, keep }) {
     field('Every', interval, 'Such as 1h or 7d.'),
     field('Time of day', time, 'Optional, for an interval of whole days.'),
     el('p', {}, 'How many snapshots stay? “Daily” keeps the last one of each of so many days, and so on.'),
-    counts.map(({ label, input }) => field(label, input)),
+    el('div.counts', {}, counts.map(({ label, input }) => field(label, input))),
   ];
   const read = () => ({
     every: interval.value,

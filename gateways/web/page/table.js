@@ -13,7 +13,7 @@ const MAX_ROWS = 200;
  * @returns {HTMLElement}
  */
 export function drawTable({ label, headings, items, cells, empty }) {
-  if (!items.length) return el('p.soft', {}, empty);
+  if (!items.length) return el('p.soft.no-records', {}, empty);
   const head = headings.map((heading) => el('th', { scope: 'col' }, heading || el('span.hidden', {}, 'Actions')));
   const rows = items.slice(0, MAX_ROWS).map((item) => {
     const [name, ...rest] = cells(item);
