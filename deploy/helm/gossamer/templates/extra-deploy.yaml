@@ -1,0 +1,4 @@
+{{- range .Values.extraDeploy }}
+---
+{{ include "gossamer.render" (list $ .) }}
+{{- end }}
