@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154 # ./test sets `built` and `results`
 # The parts of `./test --long`, which sources this file. Each prints its results; docs/design/reliability.md explains the figures.
 
-long_parts=(suite packages image arm windows seeds codes drops bugs relays journeys laptops repositories disks idle releases sizes start s3 webdav address alerts shares mounts volumes nemesis spread back power two failover far fuzz soak overload)
+long_parts=(suite packages image chart arm windows seeds codes drops bugs relays journeys laptops repositories disks idle releases sizes start s3 webdav address alerts shares mounts volumes nemesis spread back power two failover far fuzz soak overload)
 
 # Builds the packages, and unpacks the program as target/gossamer.
 package() {
@@ -54,6 +54,11 @@ long_image() {
     find_releases
     [ -e "$results/packaged" ] || package
     deploy/check-image "$releases"
+}
+
+long_chart() {
+    find_shipped
+    GOSSAMER=$shipped deploy/helm/check
 }
 
 long_arm() {
