@@ -1,4 +1,4 @@
-# Publishes packages, images and checksums for a tag such as v0.4.0. CONTRIBUTING.md has the steps around it.
+# Publishes packages, images, the Helm chart and checksums for a tag such as v0.4.0. CONTRIBUTING.md has the steps around it.
 name: Release
 
 on:
@@ -76,9 +76,28 @@ jobs:
           Expand-Archive gossamer-*-windows-x86_64.zip -DestinationPath client
           client/gossamer.exe --version
 
+  chart:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - name: The chart names the image of this release
+        run: |
+          image=ghcr.io/${GITHUB_REPOSITORY,,} version=${GITHUB_REF_NAME#v}
+          sed -i "s|^  image: gossamer$|  image: $image|" deploy/helm/gossamer/Chart.yaml
+          helm package deploy/helm/gossamer --version "$version" --app-version "$version"
+          helm template "gossamer-$version.tgz" --kube-version 1.34.0 | grep -F "image: \"$image:$version\""
+      - uses: actions/upload-artifact@v7
+        with:
+          name: chart
+          path: gossamer-*.tgz
+          if-no-files-found: error
+
   # Only this job can write, and it runs none of the code that was built.
   publish:
-    needs: [test, start-on-linux, start-on-windows]
+    needs: [test, chart, start-on-linux, start-on-windows]
     # Two releases must not both decide that they are the newest.
     concurrency: publish
     runs-on: ubuntu-24.04
@@ -93,7 +112,10 @@ jobs:
       - uses: actions/download-artifact@v8
         with:
           name: packages
-      - run: sha256sum --check SHA256SUMS
+      - uses: actions/download-artifact@v8
+        with:
+          name: chart
+      - run: sha256sum --check SHA256SUMS && sha256sum gossamer-*.tgz >>SHA256SUMS
       - name: Only the newest version becomes the latest
         run: |
           released=$(gh release list --exclude-drafts --exclude-pre-releases --limit 1000 --json tagName --jq '.[].tagName')
@@ -111,4 +133,8 @@ jobs:
           tags=(--tag "$image:$version")
           if [ "$IS_LATEST" = true ]; then tags+=(--tag "$image:latest"); fi
           docker buildx imagetools create "${tags[@]}" "$image:$version-"{x86_64,aarch64}
+      - name: The chart, after its image
+        run: |
+          helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          helm push gossamer-*.tgz "oci://ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/charts"
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --latest="$IS_LATEST" --title "Gossamer ${GITHUB_REF_NAME#v}" --generate-notes gossamer* SHA256SUMS
