@@ -45,7 +45,9 @@ class Pod:
         command = container.get("command", ["gossamer"]) + container.get("args", [])
         with self.log.open("a") as log:
             print(f"=== starts at {self.sandbox.address}", file=log, flush=True)
-            process = self.process = subprocess.Popen(self.sandbox.wrap(command), stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            # In a session of its own, it gets its own share of the processor, as a container does.
+            process = subprocess.Popen(self.sandbox.wrap(command), stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+        self.process = process
         self.report("Running", is_ready=False)
         if "readinessProbe" in container:
             spawn(self.follow_probes, process)

@@ -3,7 +3,7 @@ global: {security: {allowInsecureImages: true}}
 image: {registry: docker.io, repository: bitnamilegacy/minio}
 clientImage: {repository: bitnamilegacy/minio-client}
 mode: distributed
-statefulset: {replicaCount: 4}
+statefulset: {replicaCount: 3}
 auth: {rootUser: app, rootPassword: ""}
 defaultBuckets: "app, media:download"
 disableWebUI: true
