@@ -45,11 +45,11 @@ class Sandbox:
 
     def create_volume(self, mount: Object) -> Path:
         volume = next(volume for volume in self.pod["spec"]["volumes"] if volume["name"] == mount["name"])
-        path: Path = self.folder / "volumes" / volume["name"]
+        path = self.folder / "volumes" / str(volume["name"])
         if claim := volume.get("persistentVolumeClaim"):
             path = self.folder.parent / f"claim-{self.get('persistentvolumeclaims', claim['claimName'])['metadata']['uid']}"
             (path / "lost+found").mkdir(0o700, parents=True, exist_ok=True)
-        path /= mount.get("subPath", "")
+        path /= str(mount.get("subPath", ""))
         path.mkdir(parents=True, exist_ok=True)
         if secret := volume.get("secret"):
             data = self.get("secrets", secret["secretName"])["data"]

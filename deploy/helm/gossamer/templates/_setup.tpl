@@ -114,7 +114,7 @@ mc quota {{ if eq (toString .type) "clear" }}clear {{ $bucket }}{{ else }}set {{
 {{- end }}
 {{- with $item.tags }}
 {{- $pairs := list }}
-{{- range $key, $value := . }}{{ $pairs = append $pairs (printf "%s=%s" (urlquery $key) (urlquery $value)) }}{{ end }}
+{{- range $key, $value := . }}{{ $pairs = append $pairs (printf "%s=%v" $key $value) }}{{ end }}
 mc tag set {{ $bucket }} {{ include "gossamer.word" (join "&" $pairs) }}
 {{- end }}
 {{- with $item.lifecycle }}
