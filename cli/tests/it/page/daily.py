@@ -79,7 +79,7 @@ def copies(page):
     for step in ("All files", "shelf", "box", "Copy here"):
         press(page, step)
     shown(page, "2 files are there already")
-    page.get_by_label("Decide one by one").check()
+    dialog.get_by_label("Decide one by one").check()
     first = "a" if "a.txt" in dialog.inner_text() else "b"
     other = "b" if first == "a" else "a"
     press(page, "Keep both")
