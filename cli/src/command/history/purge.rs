@@ -46,10 +46,17 @@ pub(super) async fn run(common: &Common, purge: Purge) -> Result<(), Failure> {
     }
     let each = async |scope: &str| match purge.dry_run {
         true => count(common, &client, vec![scope.to_owned()]).await.map(|plan| plan.count()),
-        false => Ok(client.purge(scope).await?),
+        false => purge_and_count(common, &client, scope).await,
     };
     one_by_one(common, &found, each, |scope, purged| show::unless_closed(say(common, &purge, scope, purged)))
         .await
+}
+
+/// The purge itself counts only what passes from undo to another retainer, and not what has passed there before.
+async fn purge_and_count(common: &Common, client: &Client, scope: &str) -> Result<Purged, Failure> {
+    let mut purged = client.purge(scope).await?;
+    purged.retained = count(common, client, vec![scope.to_owned()]).await?.count().retained;
+    Ok(purged)
 }
 
 async fn count(common: &Common, client: &Client, scopes: Vec<String>) -> Result<Plan, Failure> {
