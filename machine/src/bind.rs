@@ -26,7 +26,7 @@ impl Machine {
             mode.check(&config)?;
             minio::create_drives(&config.disks);
         }
-        container::leave_root(&config);
+        container::leave_root(&config)?;
         let bound = match config.role {
             Role::Up => up(world, config).await,
             Role::Node => only_node(world, config).await,

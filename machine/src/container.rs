@@ -72,15 +72,20 @@ impl User {
     }
 }
 
-/// Goes on as the owner of the data folder. If that is not possible, the user is told, and the server stays root.
-pub(crate) fn leave_root(machine: &Config) {
-    let Some(of_image) = User::owner_of(NOTES_DIR).filter(|_| geteuid().is_root()) else { return };
+/// Goes on as the owner of the data folder. If that is not possible, the user is told, and the server stays root. After a restart
+/// that is an error.
+pub(crate) fn leave_root(machine: &Config) -> Result<(), Error> {
+    let Some(of_image) = User::owner_of(NOTES_DIR).filter(|_| geteuid().is_root()) else { return Ok(()) };
     if let Err(error) = become_owner(machine, of_image) {
+        if restart::must_leave_root() {
+            return Err(Error::part(error));
+        }
         machine.events.send(Event::StaysRoot(error));
     } else if !is_closed(&machine.dir) {
         OWNED_DIR.get_or_init(|| machine.dir.clone());
     }
     restart::tie_to_parent();
+    Ok(())
 }
 
 /// Whether the server may no longer write in the data folder whose owner it has become. Blocks.

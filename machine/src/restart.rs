@@ -5,6 +5,7 @@
 //!
 //! # Invariants
 //! - The parent opens neither a port nor the data folder.
+//! - A server that has given up root is never started again as root, whatever it has done to its data folder.
 //! - The server does not outlive its parent, and is not started again after a signal to stop.
 
 use std::os::unix::process::{CommandExt, ExitStatusExt, parent_id};
@@ -21,6 +22,8 @@ use crate::container;
 pub const EXIT_CODE: u8 = 75;
 /// Has the id of the process that runs [`supervise`].
 const PARENT_VARIABLE: &str = "GOSSAMER_PARENT";
+/// Is set for a server whose predecessor had given up root.
+const RESTARTED_VARIABLE: &str = "GOSSAMER_RESTARTED";
 /// Shells add this to the number of the signal that has killed a program.
 const KILLED_BASE: i32 = 128;
 
@@ -35,6 +38,11 @@ pub fn needs_parent() -> bool {
 
 fn has_parent() -> bool {
     env::var(PARENT_VARIABLE).is_ok_and(|id| id == parent_id().to_string())
+}
+
+/// Whether this server has to give up root, because its predecessor did.
+pub(crate) fn must_leave_root() -> bool {
+    has_parent() && env::var_os(RESTARTED_VARIABLE).is_some()
 }
 
 /// Lets a supervised server end with its parent. The kernel forgets this whenever the process changes its user.
@@ -52,8 +60,9 @@ pub async fn supervise() -> io::Result<u8> {
     let mut interrupt = signal(SignalKind::interrupt())?;
     let mut hangup = signal(SignalKind::hangup())?;
     let mut is_stopping = false;
+    let mut command = prepare_server()?;
     loop {
-        let mut server = spawn_server()?;
+        let mut server = command.spawn()?;
         let pid = server.id().and_then(|id| Pid::from_raw(id.cast_signed()));
         let status = loop {
             let received = tokio::select! {
@@ -69,20 +78,22 @@ pub async fn supervise() -> io::Result<u8> {
         };
         match find_exit_code(status) {
             EXIT_CODE if is_stopping => return Ok(0),
-            EXIT_CODE => {}
+            EXIT_CODE => {
+                command.env(RESTARTED_VARIABLE, "1");
+            }
             code => return Ok(code),
         }
     }
 }
 
-fn spawn_server() -> io::Result<tokio::process::Child> {
+fn prepare_server() -> io::Result<tokio::process::Command> {
     let mut arguments = env::args_os();
     let mut command = Command::new(env::current_exe()?);
     command.arg0(arguments.next().unwrap_or_default()).args(arguments);
     command.env(PARENT_VARIABLE, std::process::id().to_string());
     // Otherwise Ctrl-C would reach the server twice, which stops it at once.
     command.process_group(0);
-    tokio::process::Command::from(command).spawn()
+    Ok(command.into())
 }
 
 fn find_exit_code(status: ExitStatus) -> u8 {
@@ -92,7 +103,7 @@ fn find_exit_code(status: ExitStatus) -> u8 {
 
 /// Takes the exit code of a server that has ended, and returns that of the process. Does not return if it can replace the process.
 pub fn conclude(code: u8) -> io::Result<u8> {
-    if has_parent() {
+    if has_parent() && !geteuid().is_root() {
         // The change of the owner may have made any step fail, also during the start.
         return Ok(if code != 0 && container::has_lost_access() { EXIT_CODE } else { code });
     }
