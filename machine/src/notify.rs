@@ -48,16 +48,15 @@ pub(crate) async fn follow(mut standing: watch::Receiver<Standing>) {
     }
 }
 
-/// Resolves when the server counts as ready, for those who ask instead of being told.
+/// Resolves when the server counts as ready, for those who ask instead of being told. They do not wait for it as systemd does, so a time
+/// without a leader does not shorten the wait.
 pub(crate) async fn until_ready(mut standing: watch::Receiver<Standing>) {
     let began = Instant::now();
-    let mut leaderless_since = None;
     loop {
         let now = standing.borrow_and_update().clone();
-        leaderless_since = note_leaderless(&now, leaderless_since);
         tokio::select! {
             Ok(()) = standing.changed() => {}
-            () = sleep_until(ready_at(&now, began, leaderless_since)) => return,
+            () = sleep_until(ready_at(&now, began, None)) => return,
         }
     }
 }
