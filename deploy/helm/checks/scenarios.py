@@ -30,6 +30,7 @@ def values(release: Release) -> None:
     """Misspelt values are refused. Those of other charts give pods that the API server admits, and the ignored ones are named."""
     for misspelt in ["replcas=3", "persistence.sise=1Gi", "buckets[0].nmae=a", "auth.rootPasword=a", "global.a=1,replcas=3"]:
         expect_error(re.split(r"[.,]", misspelt)[-1].split("=")[0], release.install, f"--set={misspelt}")
+    expect_error("prefx", release.install, "--set=provisioning.buckets[0].lifecycle[0].prefx=tmp/")
     expect_error("8 characters", release.install, "--set=rootPassword=short")
     files = sorted(VALUES.glob("*.yaml"))
     if folder := os.environ.get("GOSSAMER_CHART_VALUES"):
