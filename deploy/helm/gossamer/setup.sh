@@ -26,6 +26,9 @@ add_policy() {
 # Takes the name and the secret.
 add_user() { printf '%s\n' "$1" "$2" | mc admin user add myminio; }
 
+# Takes the same. A user who exists keeps their secret, and stays disabled.
+add_new_user() { mc admin user info myminio "$1" &>/dev/null || add_user "$@"; }
+
 # Takes `user` or `group`, the name, policies separated by commas, and `true` if they replace the former ones.
 give_policies() {
     local policies

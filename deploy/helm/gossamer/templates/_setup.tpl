@@ -50,7 +50,7 @@ add_policy {{ include "gossamer.word" .name }} {{ include "gossamer.policy" (lis
 {{- range .Values.users }}
 {{- if not (include "gossamer.isDefaultUser" .) }}
 {{- $user := include "gossamer.word" (tpl (toString .accessKey) $) }}
-add_user {{ $user }} {{ include "gossamer.secretKey" (list $ .) }}
+add_new_user {{ $user }} {{ include "gossamer.secretKey" (list $ .) }}
 give_policies user {{ $user }} {{ include "gossamer.word" (.policy | default "") }}
 {{- end }}
 {{- end }}

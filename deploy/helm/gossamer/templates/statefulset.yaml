@@ -16,7 +16,7 @@
 {{- if .Values.disableWebUI }}{{ $_ = set $env "MINIO_BROWSER" (dict "value" "off") }}{{ end }}
 {{- if .Values.extraSecret }}{{ $_ = set $env "MINIO_CONFIG_ENV_FILE" (dict "value" "/run/extra/config.env") }}{{ end }}
 
-{{- $podAnnotations := dict "checksum/root-user" (printf "%s %s %s" $name (include "gossamer.rootUser" .) (include "gossamer.rootPassword" .) | sha256sum) }}
+{{- $podAnnotations := dict "checksum/root-user" (printf "%s %s" $name (include "gossamer.rootUser" .) | sha256sum) }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {{- include "gossamer.metadata" (dict "root" . "name" $name "annotations" $annotations) | nindent 2 }}
