@@ -301,8 +301,10 @@ fn listed_hosts() {
     for name in ["app/large", "app/later"] {
         assert_eq!(first_answer(|| request("GET", 1, name, "")), 200, "it has joined the former cluster");
     }
-    let status = wait("the status", || clients.status("h1")).to_string();
-    assert!(!status.contains(LESS_REDUNDANCY), "{status}");
+    // A host that has counted before all were back warns until its next count.
+    wait("the end of the warning", || {
+        clients.status("h1").filter(|status| !status.to_string().contains(LESS_REDUNDANCY))
+    });
 
     // A cluster that is in use keeps its setting, even the default.
     clients.run("h2", &["config", "set", "copies", "default"]).ok();
