@@ -158,7 +158,7 @@ pub use list::ListError;
 pub use listing::Listing;
 pub use neighbours::{Neighbour, Neighbours};
 #[doc(hidden)]
-pub use node_channel::NodeChannel;
+pub use node_channel::{NodeChannel, open_node_channel};
 pub use object::{Lookup, Object};
 pub use progress::{Progress, Silent};
 #[doc(hidden)]

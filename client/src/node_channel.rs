@@ -10,20 +10,14 @@ use crate::Client;
 /// A gRPC channel whose calls only one node of one cluster accepts.
 pub type NodeChannel = InterceptedService<Channel, Target>;
 
-impl Client {
-    /// Returns a channel to the node of this report. It connects when it is first used.
-    #[doc(hidden)]
-    pub fn open_node_channel(
-        &self,
-        description: &Description,
-        report: &NodeReport,
-    ) -> Result<NodeChannel, ConnectError> {
-        let channel = self.0.channels.grpc(&report.control_addr)?;
-        let target = Target {
-            cluster: description.cluster_id.clone(),
-            epoch: Some(description.epoch),
-            node: report.id,
-        };
-        Ok(InterceptedService::new(channel, target))
-    }
+/// Returns a channel to the node of this report. It connects when it is first used.
+pub fn open_node_channel(
+    client: &Client,
+    description: &Description,
+    report: &NodeReport,
+) -> Result<NodeChannel, ConnectError> {
+    let channel = client.0.channels.grpc(&report.control_addr)?;
+    let target =
+        Target { cluster: description.cluster_id.clone(), epoch: Some(description.epoch), node: report.id };
+    Ok(InterceptedService::new(channel, target))
 }

@@ -28,7 +28,7 @@ const MAX_SKEW: Duration = Duration::from_secs(5 * 60);
 const OFFLINE_SCOPE: &str = "offline_access";
 /// Serves as a code that no provider has issued, and as its verifier.
 const UNKNOWN_CODE: &str = "gossamer-checks-its-client-id-and-secret-with-this";
-/// Whoever knows the client's secret could make a symmetric signature, and every machine's disk has that.
+/// The client's secret is enough to forge a symmetric signature, and every machine's disk has it.
 const ALGORITHMS: [CoreJwsSigningAlgorithm; 9] = {
     use CoreJwsSigningAlgorithm::*;
     [

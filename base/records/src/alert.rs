@@ -109,7 +109,8 @@ mod tests {
 
     #[test]
     fn an_edit_keeps_the_secrets_only_for_the_same_server() {
-        let (url, password) = ("https://ntfy.test/old".to_owned(), "sesame".to_owned());
+        let url = "https://ntfy.test/old".to_owned();
+        let password = "sesame".to_owned();
         let stored = AlertReceiver { url, password, ..AlertReceiver::default() };
         for (typed, url, password) in [
             ("", "https://ntfy.test/old", "sesame"),

@@ -29,7 +29,7 @@ pub struct Transfers {
     pub spare_chunks: usize,
 }
 
-/// Who decides how much the kernel buffers for a connection. A cgroup is charged for that, too.
+/// The size of the kernel's buffers for a connection. They count towards the limit of a cgroup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SocketBuffers {
     /// The kernel, which may grow the buffers to many MiB.

@@ -7,14 +7,14 @@ use crate::failure::Failure;
 use crate::question;
 use crate::show::{inform, tell};
 
-/// Who has to agree to a harmful change.
+/// The confirmation that a harmful change needs.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Consent {
-    /// Nobody, because of `--yes`.
+    /// None, because of `--yes`.
     Given,
-    /// A user at a terminal. A script goes on.
+    /// A user at a terminal is asked. A script goes on.
     OnTerminal,
-    /// A user at a terminal. A script fails.
+    /// A user at a terminal is asked. A script fails.
     Required,
 }
 

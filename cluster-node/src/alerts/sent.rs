@@ -51,7 +51,8 @@ pub(crate) async fn keep_sent(node: Arc<NodeContext>) {
     loop {
         node.alerts.sent_changed.notified().await;
         let file = encode(&node.member.cluster_id, node.alerts.list_sent());
-        let (world, dir) = (node.world.clone(), node.dir.clone());
+        let world = node.world.clone();
+        let dir = node.dir.clone();
         let saved = node.world.blocking.run(move || small_file::replace(&world, &dir, FILE, file)).await;
         if let Err(error) = saved {
             tracing::warn!(%error, "the last messages of alerts could not be saved");

@@ -52,7 +52,7 @@ impl Probe {
         if self == Probe::Live {
             return status(StatusCode::OK);
         }
-        // Whoever waits for the restart must not take this process for the next one.
+        // A client that waits for the restart must not take this process for the next one.
         if gateway.restart.is_cancelled() {
             return status(StatusCode::SERVICE_UNAVAILABLE);
         }

@@ -33,7 +33,7 @@ impl Member {
         let Some(report) = running.flat_map(|state| &state.report).find(|report| report.id == node) else {
             return Err(unavailable(format!("{name} does not answer; switch it on, and try again")));
         };
-        let channel = page.clients.member().open_node_channel(&description, report);
+        let channel = gossamer_client::open_node_channel(page.clients.member(), &description, report);
         let channel = channel.map_err(|error| unavailable(format!("{name} cannot be reached: {error}")))?;
         Ok(Member { name, channel })
     }

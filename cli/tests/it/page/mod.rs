@@ -80,7 +80,8 @@ impl Household {
     }
 
     fn run_script(&self, limit: Duration, script: &str, args: &[&str]) {
-        let (python, script) = (self.programs.join("python"), format!("{TEST_DIR}/{script}"));
+        let python = self.programs.join("python");
+        let script = format!("{TEST_DIR}/{script}");
         let words =
             ["env", &self.token, python.to_str().unwrap(), "-B", &script, self.files.to_str().unwrap()];
         let ran = self.lab.run_within(limit, DEVICE, &[&words[..], args].concat()).unwrap();

@@ -102,7 +102,8 @@ fn describe_export() -> [(&'static str, Value); 7] {
         "readwrite": policy(&[&read_other]),
     });
 
-    let (mut users, mut user_mappings) = (json!({}), json!({}));
+    let mut users = json!({});
+    let mut user_mappings = json!({});
     for (id, attached) in [
         ("anna", "reader,deleted"),
         ("off", "reader"),

@@ -87,7 +87,9 @@ fn serve_within(limit_mib: u64, machines: u8, loads: &[Load]) {
 
     let python = clients.join("python");
     let outcomes: Vec<_> = thread::scope(|scope| {
-        let (lab, python, secret) = (&lab, &python, secret.trim());
+        let lab = &lab;
+        let python = &python;
+        let secret = secret.trim();
         let running: Vec<_> =
             loads.iter().map(|load| scope.spawn(move || load.run(lab, python, secret))).collect();
         running.into_iter().map(|load| load.join()).collect()

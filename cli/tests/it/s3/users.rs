@@ -31,7 +31,8 @@ fn run_beside_minio(script: &str) {
     let Some((clients, minio)) = clients().zip(install("cli/tests/it/s3/install-minio")) else { return };
     let dir = tempfile::tempdir().unwrap();
     let lab = Lab::start(&free_name(), "10.1.0.0/24", 1, dir.path(), Path::new(PROGRAM)).unwrap();
-    let (python, script) = (clients.join("python"), Path::new(TEST_DIR).join(script));
+    let python = clients.join("python");
+    let script = Path::new(TEST_DIR).join(script);
     let arguments = [&python, &script, dir.path(), Path::new(PROGRAM), &minio].map(|it| it.to_str().unwrap());
     // One script imports the other, which would leave a cache in the source tree.
     let command = [&["env", "PYTHONDONTWRITEBYTECODE=1"][..], &arguments[..]].concat();

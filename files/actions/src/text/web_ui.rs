@@ -100,7 +100,7 @@ mod tests {
     use super::*;
     use crate::text::phrase_check::{list_unused, read_messages};
 
-    /// Whoever rewords a message has to change its phrase, or the web UI would send people to a terminal.
+    /// A reworded message needs a new phrase, or the web UI would send people to a terminal.
     #[test]
     fn each_phrase_occurs_in_a_message() {
         let messages = read_messages(&[

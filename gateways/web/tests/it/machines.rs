@@ -59,7 +59,8 @@ async fn a_key_cannot_call_the_services_of_a_machine() {
     let description = cluster.client.describe().await.unwrap();
     let report = description.nodes[0].report.as_ref().unwrap();
     for (client, is_admitted) in [(&cluster.client, true), (&anna, false)] {
-        let mut disks = DisksClient::new(client.open_node_channel(&description, report).unwrap());
+        let mut disks =
+            DisksClient::new(gossamer_client::open_node_channel(client, &description, report).unwrap());
         let status = disks.list_unused(UnusedDisksRequest {}).await.unwrap_err();
         assert_eq!(status.code() == tonic::Code::Unimplemented, is_admitted, "{status}");
     }
