@@ -174,6 +174,7 @@ impl Mount {
     /// Unmounts, stores all that was written, and gives up the leases. Programs that still have files open get errors.
     pub async fn stop(self) -> Result<(), Error> {
         let Mount { fs, connection, _upkeep, .. } = self;
+        let closed = connection.closed();
         let unmounted = connection.unmount().await;
         fs.state().is_stopping = true;
         let storing = async { fs.commit_all().await.and(fs.settle().await) };
@@ -181,6 +182,11 @@ impl Mount {
         let stored = stored
             .unwrap_or(Err(Errno::TIMEDOUT))
             .and_then(|()| fs.state().lost_after_close.map_or(Ok(()), Err));
+        // The kernel drops the releases that it has not delivered when it ends the connection.
+        let awaits_release = fs.state().saves.has_writers();
+        if awaits_release && timeout(END_TIMEOUT, closed).await.is_ok() {
+            fs.state().saves.end_all();
+        }
         let _ = timeout(END_TIMEOUT, Finisher(&fs).send_due()).await;
         let _ = timeout(MERGE_TIMEOUT, fs.merge_patches(Duration::ZERO)).await;
         drop(_upkeep);

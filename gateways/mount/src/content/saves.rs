@@ -103,6 +103,17 @@ impl Saves {
         }
     }
 
+    pub(crate) fn has_writers(&self) -> bool {
+        self.running.values().any(|save| !save.writers.is_empty())
+    }
+
+    /// Ends the saves of all files, none of which is open any longer.
+    pub(crate) fn end_all(&mut self) {
+        for save in self.running.values_mut() {
+            save.end(|_| true, &mut self.due);
+        }
+    }
+
     /// Ends the saves of files that stay open, but no longer change.
     fn end_settled(&mut self) {
         let is_settled = |stored: &Stored| {

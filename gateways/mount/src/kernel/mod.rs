@@ -53,8 +53,10 @@ impl Connection {
         .await
     }
 
-    pub(crate) async fn closed(&self) {
-        self.serving.closed().await;
+    /// Waits until the kernel ends the connection, as it does when the mount is detached and has no open file.
+    pub(crate) fn closed(&self) -> impl Future<Output = ()> + use<> {
+        let serving = self.serving.clone();
+        async move { serving.closed().await }
     }
 
     /// Frees the mount point, even if files are open.
