@@ -1,5 +1,6 @@
 /** Removes old versions, after the user has confirmed the consequences. */
 
+import { ask } from './api.js';
 import { confirmAndSend } from './confirm.js';
 import { counted, last } from './format.js';
 
@@ -7,13 +8,16 @@ import { counted, last } from './format.js';
 const PURGE_MS = 600_000;
 
 /**
+ * What is deleted or replaced while the question is open stays.
  * @param {string} name of a file or folder
  * @param {string} [version] only this S3 version
  * @returns {Promise<string | null>} what was done; null if the user has declined
  */
 export async function purge(name, version) {
   const title = version ? `Remove a version of ${last(name)}` : `Remove the old versions of ${last(name)}`;
-  const sent = await confirmAndSend({ title, button: 'Remove', method: 'POST', path: '/api/purge', body: { name, version }, timeout: PURGE_MS });
+  const path = '/api/purge';
+  const { upto } = await ask('GET', path);
+  const sent = await confirmAndSend({ title, button: 'Remove', method: 'POST', path, body: { name, version, upto }, timeout: PURGE_MS });
   if (!sent) return null;
   if (sent.answer.locked) return `${counted(sent.answer.locked, 'version is locked, and stays', 'versions are locked, and stay')}.`;
   return version ? 'The version is removed from versioning.' : 'The old versions are removed.';

@@ -279,6 +279,7 @@ impl Page {
             ("POST", "/api/deleted") => {
                 Box::pin(versions::undelete(client, self.read_body(call, body).await?)).await
             }
+            ("GET", "/api/purge") => Box::pin(purge::show_last_index(client)).await,
             ("POST", "/api/purge") => Box::pin(purge::run(client, self.read_body(call, body).await?)).await,
             ("POST", "/api/missing") => {
                 let names = self.read_long_json(call, session, Rights::READ, body).await?;

@@ -40,28 +40,34 @@ pub(super) async fn run(common: &Common, purge: Purge) -> Result<(), Failure> {
         };
         found.push(scopes(&client, name).await?.into_iter().next().ok_or_else(missing)?);
     }
+    let upto = client.last_index().await?;
     if !purge.yes && !purge.dry_run {
-        let consequences = count(common, &client, found.clone()).await?.consequences();
+        let consequences = count(common, &client, found.clone(), upto).await?.consequences();
         Consent::Required.obtain(consequences).await?.tell(common);
     }
     let each = async |scope: &str| match purge.dry_run {
-        true => count(common, &client, vec![scope.to_owned()]).await.map(|plan| plan.count()),
-        false => purge_and_count(common, &client, scope).await,
+        true => count(common, &client, vec![scope.to_owned()], upto).await.map(|plan| plan.count()),
+        false => purge_and_count(common, &client, scope, upto).await,
     };
     one_by_one(common, &found, each, |scope, purged| show::unless_closed(say(common, &purge, scope, purged)))
         .await
 }
 
 /// The purge itself counts only what passes from undo to another retainer, and not what has passed there before.
-async fn purge_and_count(common: &Common, client: &Client, scope: &str) -> Result<Purged, Failure> {
-    let mut purged = client.purge(scope).await?;
-    purged.retained = count(common, client, vec![scope.to_owned()]).await?.count().retained;
+async fn purge_and_count(
+    common: &Common,
+    client: &Client,
+    scope: &str,
+    upto: u64,
+) -> Result<Purged, Failure> {
+    let mut purged = client.purge_upto(scope, upto).await?;
+    purged.retained = count(common, client, vec![scope.to_owned()], upto).await?.count().retained;
     Ok(purged)
 }
 
-async fn count(common: &Common, client: &Client, scopes: Vec<String>) -> Result<Plan, Failure> {
+async fn count(common: &Common, client: &Client, scopes: Vec<String>, upto: u64) -> Result<Plan, Failure> {
     let _looking = Bar::looking(common.quiet);
-    Ok(Plan::make(client, scopes, Reach::Undo).await?)
+    Ok(Plan::make(client, scopes, Reach::Undo, upto).await?)
 }
 
 fn say(

@@ -5,8 +5,11 @@
 //! # Invariants
 //! - No current file changes, and no deleted one comes back.
 //! - Snapshots and locked versions stay.
+//! - What is deleted or replaced after the log entry of the plan stays, so a purge drops only what its question has counted.
 
 mod s3_version;
+
+use std::future::ready;
 
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt, TryStreamExt};
@@ -35,6 +38,7 @@ pub struct Plan {
     client: Client,
     scopes: Vec<String>,
     reach: Reach,
+    upto: u64,
     count: Count,
 }
 
@@ -54,9 +58,10 @@ struct Count {
 }
 
 impl Plan {
-    /// Counts the old versions of these full names; `""` is everything.
-    pub async fn make(client: &Client, scopes: Vec<String>, reach: Reach) -> Result<Plan, Error> {
-        let mut plan = Plan { client: client.clone(), scopes, reach, count: Count::default() };
+    /// Counts the old versions of these full names; `""` is everything. `upto` is the last log entry in which they may have ended: see
+    /// [`Client::last_index`].
+    pub async fn make(client: &Client, scopes: Vec<String>, reach: Reach, upto: u64) -> Result<Plan, Error> {
+        let mut plan = Plan { client: client.clone(), scopes, reach, upto, count: Count::default() };
         for scope in &plan.scopes {
             let mut entries = plan.list_entries(scope);
             while let Some(entry) = entries.try_next().await? {
@@ -115,7 +120,7 @@ impl Plan {
         Consequences { lines, question: Some(question) }
     }
 
-    /// Drops them, with those that have ended since they were counted. Returns the number of S3 versions that a lock has kept.
+    /// Drops them. Returns the number of S3 versions that a lock has kept.
     pub async fn run(&self) -> Result<u64, Error> {
         let mut locked = 0;
         for scope in &self.scopes {
@@ -123,17 +128,21 @@ impl Plan {
                 locked += s3_version::remove_all(&self.client, self.list_entries(scope)).await?;
                 s3_version::remove_markers(&self.client, scope).await?;
             }
-            self.client.purge(scope).await?;
+            self.client.purge_upto(scope, self.upto).await?;
         }
         Ok(locked)
     }
 
     fn list_entries(&self, scope: &str) -> BoxStream<'static, Result<ListedVersion, AskError>> {
         let list = ListHistory { lists_unfinished: true, ..history::of(scope, HistorySelection::All) };
-        match self.reach {
+        let entries = match self.reach {
             Reach::Undo => self.client.history(list).boxed(),
             Reach::UndoAndVersioning => versions::list(&self.client, list),
-        }
+        };
+        let upto = self.upto;
+        entries
+            .try_filter(move |entry| ready(entry.ending.as_ref().is_none_or(|it| it.index <= upto)))
+            .boxed()
     }
 }
 

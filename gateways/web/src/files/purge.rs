@@ -18,6 +18,8 @@ pub(crate) struct Request {
     name: String,
     /// Only this S3 version of the file. Otherwise all old versions.
     version: Option<String>,
+    /// A log entry from before the question. What is deleted while the user reads that stays. Default: the last one.
+    upto: Option<u64>,
     #[serde(flatten)]
     confirmation: Confirmation,
 }
@@ -28,9 +30,15 @@ struct Purged {
     locked: u64,
 }
 
+/// `GET /api/purge`: the log entry up to which a purge may go.
+pub(crate) async fn show_last_index(client: &Client) -> Result<Response<Body>, Refusal> {
+    let upto = client.last_index().await?;
+    Ok(json(&serde_json::json!({ "upto": upto })))
+}
+
 /// `POST /api/purge`.
 pub(crate) async fn run(client: &Client, request: Request) -> Result<Response<Body>, Refusal> {
-    let Request { name, version, confirmation } = request;
+    let Request { name, version, upto, confirmation } = request;
     if let Some(version) = version {
         name::check(&name)?;
         let version = S3Version::find(client, &name, index(&version)?).await?;
@@ -46,7 +54,8 @@ pub(crate) async fn run(client: &Client, request: Request) -> Result<Response<Bo
         return Err(Refusal::invalid("a name is empty"));
     }
     name::check_scope(&name)?;
-    let plan = Plan::make(client, vec![name.clone()], Reach::UndoAndVersioning).await?;
+    let upto = client.last_index().await?.min(upto.unwrap_or(u64::MAX));
+    let plan = Plan::make(client, vec![name.clone()], Reach::UndoAndVersioning, upto).await?;
     if plan.count().dropped.records == 0 {
         if let Some(renamed) = plan.describe_renamed() {
             return Err(Refusal::missing(format!("{name} has nothing to remove under this name; {renamed}")));

@@ -79,12 +79,6 @@ pub(super) async fn set_keep(client: &Client, request: KeepRequest) -> Result<Re
     confirmation.run(consequences, apply).await
 }
 
-/// `GET /api/storage/purge`: the log entry up to which a purge may go.
-pub(super) async fn show_last_index(client: &Client) -> Result<Response<Body>, Refusal> {
-    let upto = client.last_index().await?;
-    Ok(json(&serde_json::json!({ "upto": upto })))
-}
-
 /// `POST /api/storage/purge`.
 pub(super) async fn purge(client: &Client, request: PurgeRequest) -> Result<Response<Body>, Refusal> {
     check_bucket(&request.bucket)?;

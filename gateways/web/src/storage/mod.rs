@@ -14,6 +14,7 @@ use gossamer_proto::serving::sent::Sent;
 use gossamer_proto::transport::channel::Body;
 use hyper::Response;
 
+use crate::files::purge;
 use crate::page::Page;
 use crate::refusal::Refusal;
 use crate::route::{Call, nothing_here};
@@ -36,7 +37,7 @@ pub(crate) async fn route(
         ("PUT", "/api/storage/keep") => {
             Box::pin(buckets::set_keep(client, page.read_body(call, body).await?)).await
         }
-        ("GET", "/api/storage/purge") => Box::pin(buckets::show_last_index(client)).await,
+        ("GET", "/api/storage/purge") => Box::pin(purge::show_last_index(client)).await,
         ("POST", "/api/storage/purge") => {
             Box::pin(buckets::purge(client, page.read_body(call, body).await?)).await
         }

@@ -219,3 +219,25 @@ async fn only_owners_remove_versions_and_only_when_confirmed() {
     assert_eq!(list_versions(&owner, "docs/a").await, json!([]));
     assert!(cluster.client.find_version("docs/a", None).await.unwrap().is_none(), "a delete marker is left");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_purge_spares_what_is_deleted_while_its_question_is_open() {
+    let cluster = Cluster::start().await;
+    let owner = Browser::signed_in(cluster.pages[0], &cluster.token.to_string()).await;
+    turn_versioning_on(&cluster, "versioned").await;
+    for folder in ["plain/", "versioned/"] {
+        let [early, late] = ["early", "late"].map(|name| format!("{folder}{name}"));
+        store(&owner, &early, "content").await;
+        store(&owner, &late, "content").await;
+        post(&owner, "delete", json!({ "names": [early] })).await;
+        let upto = owner.get("/api/purge").await.json()["upto"].take();
+        post(&owner, "delete", json!({ "names": [late] })).await;
+        let before = list_versions(&owner, &late).await;
+        assert_eq!(names(&before), [late.as_str()]);
+
+        let request = json!({ "name": folder, "upto": upto, "confirmed": true });
+        assert_eq!(post(&owner, "purge", request).await.status, 200);
+        assert_eq!(list_versions(&owner, &early).await, json!([]));
+        assert_eq!(list_versions(&owner, &late).await, before);
+    }
+}
