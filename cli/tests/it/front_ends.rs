@@ -127,7 +127,11 @@ fn one_table_of_cases() {
             ),
             Action::RollBack(folder) => (
                 run(&dev, &["rollback", "--yes", &(line.clone() + folder), "--to", &line_index]),
-                post(&dev, "rollback", &json!({ "folder": page.clone() + folder, "at": page_moment })),
+                post(
+                    &dev,
+                    "rollback",
+                    &json!({ "folder": page.clone() + folder, "at": page_moment, "confirmed": true }),
+                ),
             ),
         };
         assert_eq!((typed.code, status), *ends, "{history}: {action:?}: {typed:?}");

@@ -24,8 +24,9 @@ use tokio::time::{Instant, sleep};
 use crate::names::{Items, is_file, read_entry};
 use crate::outcome::blame;
 use crate::text::name::shown;
+use crate::text::size;
 use crate::undo::Restore;
-use crate::{Error, Observer, Outcome, usage};
+use crate::{Consequences, Error, Observer, Outcome, usage};
 
 /// The snapshot of the former state lasts as long as undo reaches back, but at least this long.
 const MIN_SNAPSHOT_LIFETIME: Duration = Duration::from_secs(3 * 24 * 3600);
@@ -127,6 +128,30 @@ impl Plan {
     /// What differed when the plan was made.
     pub fn count(&self) -> Count {
         self.count
+    }
+
+    /// What the rollback would do, such as `roll back app/: replace 1 file (40.0 KiB)`.
+    pub fn describe(&self) -> String {
+        let Count { missing, changed, added, .. } = self.count;
+        let kinds = [("bring back", missing), ("replace", changed), ("remove", added)];
+        let changes = kinds.into_iter().filter(|(_, sum)| sum.files > 0);
+        let changes: Vec<String> = changes.map(|(verb, sum)| format!("{verb} {}", size::sum(sum))).collect();
+        if changes.is_empty() {
+            return format!("roll back {}, where only folders differ", shown(&self.folder));
+        }
+        format!("roll back {}: {}", shown(&self.folder), changes.join(", "))
+    }
+
+    /// What the user has to agree to. There is nothing if the folder is as it was.
+    pub fn consequences(&self) -> Consequences {
+        if self.count.is_empty() {
+            return Consequences::default();
+        }
+        let lines = vec![
+            "a snapshot keeps the present state for at least three days".to_owned(),
+            "stop the programs that use this folder first".to_owned(),
+        ];
+        Consequences { lines, question: Some(self.describe()) }
     }
 
     /// Lists the steps, with those for the records of folders.

@@ -270,7 +270,6 @@ impl Page {
                 Box::pin(change::delete(client, delete)).await
             }
             ("GET", "/api/left-behind") => Box::pin(copy::list_left_behind(client, call)).await,
-            ("GET", "/api/rollback") => Box::pin(rollback::count(client, call)).await,
             ("POST", "/api/rollback") => {
                 Box::pin(rollback::run(client, self.read_body(call, body).await?)).await
             }

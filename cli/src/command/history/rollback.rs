@@ -1,7 +1,7 @@
 //! `gossamer rollback FOLDER/ --to MOMENT`: counts first, asks, then makes the folder as it was.
 
 use futures_util::TryStreamExt;
-use gossamer_actions::rollback::{Count, Plan, Step, suggest_snapshots};
+use gossamer_actions::rollback::{Plan, Step, suggest_snapshots};
 use gossamer_actions::text::name::shown;
 use gossamer_actions::undo::Restore;
 use gossamer_actions::{Error, Observer};
@@ -12,13 +12,14 @@ use serde::Serialize;
 
 use super::{stranded, view};
 use crate::args::{Common, Rollback, Since};
+use crate::command::consent::Consent;
 use crate::command::{client, full_entry};
 use crate::failure::{COMPACTED, Failure};
 use crate::failures::{self, say_failed};
 use crate::show::output::Output;
 use crate::show::progress::Bar;
 use crate::show::{self, inform, size, tell};
-use crate::{epilogue, question, undo_line};
+use crate::{epilogue, undo_line};
 
 /// A changed file in JSON. Fields are only ever added.
 #[derive(Serialize)]
@@ -70,14 +71,13 @@ pub(super) async fn run(common: &Common, args: Rollback) -> Result<(), Failure> 
         inform!(common, "gossamer: {} is as it was then", shown(&folder));
         return Ok(());
     }
-    let action = describe(&folder, plan.count());
     if args.dry_run {
         preview(common, &plan).await?;
-        inform!(common, "gossamer: would {action}");
+        inform!(common, "gossamer: would {}", plan.describe());
         return Ok(());
     }
     if !args.yes {
-        question::confirm(&action).await?;
+        Consent::Required.obtain(plan.consequences()).await?.tell(common);
     }
     let rollback = plan.begin(&gossamer_world::World::real().host_name()).await?;
     common.epilogue.set(epilogue::Step::EndLease(rollback.lease())).await;
@@ -130,16 +130,6 @@ async fn find_moment(
     let repeatable =
         if let Since::Snapshot(name) = to { for_shell(name).into_owned() } else { moment.index.to_string() };
     Ok((moment, repeatable))
-}
-
-fn describe(folder: &str, count: Count) -> String {
-    let kinds = [("bring back", count.missing), ("replace", count.changed), ("remove", count.added)];
-    let changes = kinds.into_iter().filter(|(_, sum)| sum.files > 0);
-    let changes: Vec<String> = changes.map(|(verb, sum)| format!("{verb} {}", size::sum(sum))).collect();
-    match changes.is_empty() {
-        true => format!("roll back {}, where only folders differ", shown(folder)),
-        false => format!("roll back {}: {}", shown(folder), changes.join(", ")),
-    }
 }
 
 async fn preview(common: &Common, plan: &Plan) -> Result<(), Failure> {

@@ -50,7 +50,7 @@ def empties_and_returns(page):
     page.get_by_role("button", name="Open before-rollback-").first.click()
     shown(page, "There was nothing here then")
     press(page, "Roll back files-back/trip/")
-    shown(page, "1 newer file is deleted")
+    shown(page, "Roll back files-back/trip/: remove 1 file (1 B)?")
     press(page, "Roll back")
     close(page, "Rolled back", "As of", "as it was")
     assert b"a.txt" not in gossamer("ls", "files-back/trip/")

@@ -89,7 +89,7 @@ def rolls_back(page):
     press(page, "As it was")
     press(page, "Open whole")
     press(page, "Roll back back/")
-    shown(page, "1 file comes back, 2 newer files are deleted.")
+    shown(page, "Roll back back/: bring back 1 file (5 B), remove 2 files (11 B)?")
     press(page, "Roll back")
     shown(page, "roll back to the snapshot before-rollback-")
     for title in ("Rolled back", "As of", "as it was"):

@@ -9,22 +9,15 @@ use serde::{Deserialize, Serialize};
 
 use super::past::read_moment;
 use crate::answer::json;
+use crate::confirmation::Confirmation;
 use crate::refusal::Refusal;
-use crate::route::Call;
 
 #[derive(Deserialize)]
 pub(crate) struct Request {
     folder: String,
     at: String,
-}
-
-/// Numbers of files, and of folders, that differ from the moment.
-#[derive(Serialize)]
-struct Differences {
-    missing: u64,
-    changed: u64,
-    added: u64,
-    folders: u64,
+    #[serde(flatten)]
+    confirmation: Confirmation,
 }
 
 #[derive(Serialize)]
@@ -34,24 +27,18 @@ struct RolledBack {
     snapshot: Option<String>,
 }
 
-/// `GET /api/rollback`.
-pub(crate) async fn count(client: &Client, call: &Call) -> Result<Response<Body>, Refusal> {
-    let count = make_plan(client, call.query("folder"), call.query("at")).await?.count();
-    Ok(json(&Differences {
-        missing: count.missing.files,
-        changed: count.changed.files,
-        added: count.added.files,
-        folders: count.folders,
-    }))
-}
-
 /// `POST /api/rollback`.
 pub(crate) async fn run(client: &Client, request: Request) -> Result<Response<Body>, Refusal> {
-    let plan = make_plan(client, &request.folder, &request.at).await?;
+    name::check_scope(&request.folder)?;
+    let plan = Plan::make(client, &request.folder, read_moment(&request.at)?).await?;
+    request.confirmation.run(plan.consequences(), Box::pin(roll_back(&plan))).await
+}
+
+async fn roll_back(plan: &Plan) -> Result<Response<Body>, Refusal> {
     if plan.count().is_empty() {
         return Ok(json(&RolledBack { files: 0, snapshot: None }));
     }
-    let rollback = plan.begin("the page").await?;
+    let rollback = plan.begin("the web UI").await?;
     let snapshot = rollback.snapshot().to_owned();
     let done = rollback.run(&Silent).await.into_result().map_err(|mut error| {
         error.message += &format!(
@@ -60,9 +47,4 @@ pub(crate) async fn run(client: &Client, request: Request) -> Result<Response<Bo
         error
     })?;
     Ok(json(&RolledBack { files: done.files, snapshot: Some(snapshot) }))
-}
-
-async fn make_plan(client: &Client, folder: &str, at: &str) -> Result<Plan, Refusal> {
-    name::check_scope(folder)?;
-    Ok(Plan::make(client, folder, read_moment(at)?).await?)
 }

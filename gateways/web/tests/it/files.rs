@@ -241,3 +241,20 @@ async fn a_purge_spares_what_is_deleted_while_its_question_is_open() {
         assert_eq!(list_versions(&owner, &late).await, before);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rollback_needs_a_confirmation() {
+    let cluster = Cluster::start().await;
+    let owner = Browser::signed_in(cluster.pages[0], &cluster.token.to_string()).await;
+    store(&owner, "docs/a", "first").await;
+    let at = json!([cluster.client.last_index().await.unwrap(), 0, 0]).to_string();
+    store(&owner, "docs/a", "second").await;
+    let asked =
+        post(&owner, "rollback", json!({ "folder": "docs/", "at": at, "dry_run": true })).await.json();
+    assert_eq!(asked["question"], "roll back docs/: replace 1 file (5 B)");
+    for (confirmed, status, content) in [(false, 400, "second"), (true, 200, "first")] {
+        let request = json!({ "folder": "docs/", "at": at, "confirmed": confirmed });
+        assert_eq!(post(&owner, "rollback", request).await.status, status);
+        assert_eq!(owner.get("/files/docs/a").await.body, content);
+    }
+}
