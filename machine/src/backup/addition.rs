@@ -2,6 +2,7 @@
 //!
 //! # Invariants
 //! - A job runs once its file is there, and that is written last. So no backup is made with a key that the user has not got.
+//! - Of several jobs that find a target without an owner, one gets it, unless that is an S3 store without conditional writes.
 //! - An option that is not given never shortens what a target keeps.
 
 use std::num::NonZeroU64;
@@ -62,6 +63,8 @@ pub struct Prepared {
     is_first: bool,
     /// Whether this is a new job, and its target has had no backups.
     expects_no_backups: bool,
+    /// Whether no job has had the target.
+    is_unowned: bool,
     owner: Owner,
     repository: Arc<Repository>,
 }
@@ -91,6 +94,9 @@ impl Addition {
             }
         };
         let (former, history, risk) = world.blocking.run(examine).await?;
+        // A job is in the log before it claims its target, so only a list from after the look at the target has each owner.
+        let backups = client.backups().await?;
+        let is_unowned = former.is_none();
         match former.and_then(|former| backups.jobs.iter().find(|job| hex(&job.id) == former.job)) {
             Some(user) if user.name == self.name => return Err(JobError::Exists(self.name)),
             Some(user) => return Err(JobError::Taken(user.name.clone())),
@@ -130,6 +136,7 @@ impl Addition {
             job,
             is_first,
             expects_no_backups: !is_adoption && history.ids().is_empty(),
+            is_unowned,
             owner,
             repository,
         })
@@ -183,13 +190,18 @@ impl Prepared {
         let (blocking, repository) = (World::real().blocking, self.repository.clone());
         let (job, owner, dir) = (self.job.clone(), self.owner.clone(), self.dir.clone());
         let expects_no_backups = self.expects_no_backups;
+        let is_unowned = self.is_unowned;
         let claim = move || -> Result<_, Error> {
             // A disk may have been mounted since the check. The claim would take it from its job, and this job would prune it.
             let check_unswapped = || -> Result<(), Error> {
                 if expects_no_backups && repository.has_backups()? { Err(Error::Swapped) } else { Ok(()) }
             };
             check_unswapped()?;
-            repository.claim(&owner)?;
+            if is_unowned {
+                repository.claim_unowned(&owner)?;
+            } else {
+                repository.claim(&owner)?;
+            }
             check_unswapped()?;
             job.hand_over_target(&dir);
             Ok(site::find_name_in_cluster(&job.location))

@@ -115,6 +115,13 @@ impl Repository {
         self.target.put(Owner::FILE, owner.encode()).map(drop)
     }
 
+    /// Gives a target without an owner to a job. Fails if another job has got it since [`Repository::predecessor`] has found none.
+    pub fn claim_unowned(&self, owner: &Owner) -> Result<(), Error> {
+        self.target.create()?;
+        self.target.put_if_absent(Owner::FILE, owner.encode())?;
+        self.check_owner(owner).map(drop)
+    }
+
     /// Returns the owner on the present disk. Fails unless the target is there, and belongs to this job.
     pub(crate) fn check_owner(&self, own: &Owner) -> Result<Owner, Error> {
         match or_damage(self.owner())? {

@@ -79,6 +79,28 @@ impl Store for Folder {
         write().inspect_err(|_| drop(fs::remove_file(&part)))
     }
 
+    /// The part file is the lock. exFAT has no hard links, and NFS no rename that refuses to replace.
+    fn put_if_absent(&self, file: &str, content: Bytes) -> Result<(), Error> {
+        let path = self.root.join(file);
+        let part = self.root.join(format!("{file}{PART_SUFFIX}"));
+        let mut opened = File::create_new(&part).map_err(|error| match error.kind() {
+            ErrorKind::AlreadyExists => Error::Target(format!(
+                "another job is being added there; if none is, remove the file {file}{PART_SUFFIX}"
+            )),
+            _ => cause(error),
+        })?;
+        let mut write = || -> io::Result<()> {
+            if path.try_exists()? {
+                return fs::remove_file(&part);
+            }
+            opened.write_all(&content)?;
+            opened.sync_all()?;
+            fs::rename(&part, &path)
+        };
+        write().map_err(cause).inspect_err(|_| drop(fs::remove_file(&part)))?;
+        sync_parent(&path)
+    }
+
     fn remove(&self, file: &str) -> Result<(), Error> {
         let path = self.root.join(file);
         unless_missing(fs::remove_file(&path))?.map_or(Ok(()), |()| sync_parent(&path))

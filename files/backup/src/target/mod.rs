@@ -30,6 +30,8 @@ trait Store: Send + Sync {
     fn is_empty(&self) -> Result<bool, Error>;
     fn get(&self, file: &str, range: Option<Range<u64>>) -> Result<Bytes, Error>;
     fn put(&self, file: &str, content: Bytes) -> Result<(), Error>;
+    /// Stores a small file unless it exists, which then stays. Of several concurrent calls, one stores it.
+    fn put_if_absent(&self, file: &str, content: Bytes) -> Result<(), Error>;
     fn remove(&self, file: &str) -> Result<(), Error>;
     /// The error for a target without any of our files.
     fn absent(&self) -> Error;
@@ -78,6 +80,10 @@ impl Target {
     pub(crate) fn put(&self, file: &str, content: Vec<u8>) -> Result<u64, Error> {
         let length = content.len() as u64;
         self.meter.call(|| self.store.put(file, content.into())).map(|()| length)
+    }
+
+    pub(crate) fn put_if_absent(&self, file: &str, content: Vec<u8>) -> Result<(), Error> {
+        self.meter.call(|| self.store.put_if_absent(file, content.into()))
     }
 
     pub(crate) fn remove(&self, file: &str) -> Result<(), Error> {

@@ -12,6 +12,7 @@ use gossamer_world::alerts::one_line;
 use tokio::runtime::Handle;
 
 use super::{Credentials, MAX_FILE_BYTES, S3Address, Store};
+use crate::error::or_damage;
 use crate::{Damage, Error, Meter};
 
 /// The pauses take 15 s in all. After a longer outage, the next run resumes.
@@ -138,6 +139,21 @@ impl Store for Bucket {
 
     fn put(&self, file: &str, content: Bytes) -> Result<(), Error> {
         match self.upload(file, content)? {
+            Err(error) if error.is_missing() => Err(Error::NoBucket),
+            stored => stored.map_err(|error| explain_failure(file, error)),
+        }
+    }
+
+    /// A store without conditional writes only gets a check before the upload.
+    fn put_if_absent(&self, file: &str, content: Bytes) -> Result<(), Error> {
+        match or_damage(self.get(file, None))? {
+            Err(damage) if damage.is_missing() => {}
+            _ => return Ok(()),
+        }
+        let request = Request::new(Method::PUT, &self.address.bucket, &self.key_of(file));
+        match self.send(request.header("if-none-match", "*").body(content.clone()))? {
+            Err(error) if error.status() == Some(StatusCode::PRECONDITION_FAILED) => Ok(()),
+            Err(error) if error.is_not_understood() => self.put(file, content),
             Err(error) if error.is_missing() => Err(Error::NoBucket),
             stored => stored.map_err(|error| explain_failure(file, error)),
         }

@@ -60,6 +60,21 @@ fn limited_rate() {
     assert!(began.elapsed().as_secs_f64() > 0.9 * saved.written_bytes as f64 / 250_000.0);
 }
 
+#[test]
+fn one_of_several_jobs_gets_an_empty_target() {
+    let fixture = Fixture::with_files(0);
+    fs::remove_dir_all(&fixture.root).unwrap();
+    let owners = [1, 2, 3, 4].map(|job: u8| Owner::new(&fixture.run.token, &[job], &fixture.key));
+    let repository = fixture.repository();
+    let claim = |owner: &Owner| repository.claim_unowned(owner).is_ok().then(|| owner.clone());
+    let winners: Vec<Owner> = std::thread::scope(|scope| {
+        let threads = owners.each_ref().map(|owner| scope.spawn(move || claim(owner)));
+        threads.into_iter().filter_map(|thread| thread.join().unwrap()).collect()
+    });
+    assert!(matches!(repository.claim_unowned(&fixture.owner()), Err(Error::OtherJob)));
+    assert_eq!(winners, [repository.owner().unwrap()]);
+}
+
 /// Each has its own error, and nothing is written.
 #[test]
 fn wrong_targets() {

@@ -4,7 +4,7 @@
 //! # Invariants
 //! - The first request leaves nothing behind. So no lost answer leads to a job whose key nobody has.
 //! - The job is new, has the usual retention, and its target has no backups.
-//! - One job is added at a time, so that two cannot both find the same target empty.
+//! - A machine adds one job at a time, so that the targets of two cannot overlap.
 
 use std::time::Duration;
 
