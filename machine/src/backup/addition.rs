@@ -74,10 +74,15 @@ impl Addition {
     pub async fn prepare(self, client: &Client, token: &Token) -> Result<Prepared, JobError> {
         let world = World::real();
         if let Location::Folder(root) = &self.location {
-            check_folder(root, &self.dir)?;
+            let root = root.clone();
+            let dir = self.dir.clone();
+            world.blocking.run(move || check_folder(&root, &dir)).await?;
         }
-        let backups = client.backups().await?;
-        let existing = backups.job(&self.name).map(|listed| self.find_existing(listed)).transpose()?;
+        let earlier = client.backups().await?;
+        let existing = match earlier.job(&self.name) {
+            Some(listed) => Some(self.find_existing(listed).await?),
+            None => None,
+        };
         let id = existing.as_ref().map_or_else(|| world.random.id(), |(job, _)| job.id);
         let owner = Owner::new(token, &id, &self.key);
         let target = Target::open(&self.location, self.meter.clone()).await?;
@@ -143,11 +148,13 @@ impl Addition {
     }
 
     /// Returns the job that has the name, with its policy. Fails unless this addition repeats it.
-    fn find_existing(&self, listed: &BackupJob) -> Result<(Job, Policy), JobError> {
+    async fn find_existing(&self, listed: &BackupJob) -> Result<(Job, Policy), JobError> {
         let is_repeated = |job: &Job| {
             job.id[..] == listed.id && job.key == self.key && job.location.is_same_place(&self.location)
         };
-        let job = Job::read(&self.dir, &self.name)?.filter(is_repeated);
+        let dir = self.dir.clone();
+        let name = self.name.clone();
+        let job = World::real().blocking.run(move || Job::read(&dir, &name)).await?.filter(is_repeated);
         let job = job.ok_or_else(|| JobError::Exists(self.name.clone()))?;
         let policy = job.policy(listed);
         let has_other_rate = self.bytes_per_second.is_some_and(|given| Some(given) != job.bytes_per_second);
@@ -177,12 +184,22 @@ impl Prepared {
             self.withdraw(client, &listed).await;
             return Err(convert(error));
         }
-        let installed = hand_out()
-            .and_then(|()| self.job.write(&self.dir, &self.name).map_err(|error| convert(error.into())));
-        if installed.is_err() {
+        if let Err(error) = hand_out() {
             self.withdraw(client, &listed).await;
+            return Err(error);
         }
-        installed
+        if let Err(error) = self.write_job().await {
+            self.withdraw(client, &listed).await;
+            return Err(convert(error));
+        }
+        Ok(())
+    }
+
+    async fn write_job(&self) -> Result<(), JobError> {
+        let job = self.job.clone();
+        let dir = self.dir.clone();
+        let name = self.name.clone();
+        Ok(World::real().blocking.run(move || job.write(&dir, &name)).await?)
     }
 
     /// Writes the file `owner`, and fails if the cluster itself has received it.
