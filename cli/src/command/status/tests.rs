@@ -76,9 +76,13 @@ fn on_the_page() {
     };
     let mut lab = cluster(3);
     assert_eq!(of(&lab), "good: Files are safe; the cluster can lose 1 more machine. ");
+    let mut filling = cluster(3);
+    report(&mut filling, 2).disk_free_bytes = 70 * GIB;
+    let warned = of(&filling);
+    assert!(warned.starts_with("warning: ") && warned.contains("% free. All files can be read"), "{warned}");
     lab.nodes[2].connected = false;
     report(&mut lab, 3).host_name = "pc3".to_owned();
-    let dead = "bad: pc3 does not respond. Files are safe; the cluster can lose no further machine. It was last seen ";
+    let dead = "bad: pc3 does not respond. All files can be read; the cluster can lose no further machine. It was last seen ";
     assert!(of(&lab).starts_with(dead), "{}", of(&lab));
     assert!(
         of(&lab).ends_with("if it is permanently lost, add a new machine, then remove this one"),

@@ -75,7 +75,7 @@ with chromium() as browser:
     machines, uploads, parts = zip(*(re.match(r"(.+)/api/uploads/(\w+)/(\d+)", url).groups() for url in sent))
     assert len(set(uploads)) == 1 and len(set(parts)) == len(parts) and set(machines) != {MACHINES[0]}, sent
     for one in (page, other):
-        shown(one, re.compile("does not respond. Files are safe; the cluster can lose no further machine"), SENT_WITHIN_MS)
+        shown(one, re.compile("does not respond. All files can be read; the cluster can lose no further machine"), SENT_WITHIN_MS)
         assert one.locator("#advice").inner_text()
     page.get_by_role("link", name="Cluster", exact=True).click()
     page.locator(".machine.dead").wait_for()

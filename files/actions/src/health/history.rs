@@ -134,6 +134,32 @@ impl History {
         facts
     }
 
+    /// The same in whole sentences, for the web UI.
+    pub(super) fn describe(&self) -> Vec<String> {
+        const OFF: &str = "undo is off, so deleted files cannot be brought back";
+        let Undo { keep_ms, since_ms, own_buckets, has_given_way, .. } = self.undo;
+        let mut undo = match since_ms {
+            _ if !self.is_reported => return Vec::new(),
+            _ if keep_ms == 0 && own_buckets == 0 && !self.has_leader => OFF.to_owned(),
+            _ if keep_ms == 0 && own_buckets == 0 => format!("{OFF}; {TURN_ON}"),
+            _ if keep_ms == 0 => {
+                format!("deleted files can be brought back only in {}", buckets(own_buckets))
+            }
+            None => "deleted files can be brought back".to_owned(),
+            Some(since_ms) => format!("files deleted since {} can be brought back", self.moment(since_ms)),
+        };
+        if has_given_way && since_ms.is_some() {
+            undo += &format!(" (shortened{})", Shortening::FillingDisks.clause());
+        }
+        let mut sentences = vec![undo + &self.shortened().unwrap_or_default()];
+        for (kept, what) in [(&self.snapshots, "snapshots"), (&self.versions, "old S3 versions")] {
+            if kept.bytes > 0 {
+                sentences.push(format!("{what} keep up to {} of old content", size::bytes(kept.bytes)));
+            }
+        }
+        sentences
+    }
+
     fn shortened(&self) -> Option<String> {
         let reach = match self.now_ms.saturating_sub(self.undo.shortened_since_ms?) / MINUTE_MS {
             minutes @ ..120 => format!("{minutes} min"),

@@ -1,6 +1,9 @@
 //! The status for the web UI, whose readers need not know the words of the command line.
+//!
+//! # Invariant
+//! The sentence says that files are safe only if there is no problem and no warning.
 
-use gossamer_proto::health::{Health, connected_reports};
+use gossamer_proto::health::{About, Concern, Health, connected_reports, may_lack_content};
 use gossamer_proto::report::backup::JobStatus;
 use gossamer_proto::report::far::FarReplica;
 use gossamer_proto::report::machine_names::MachineNames;
@@ -38,29 +41,36 @@ impl Summary {
     pub fn of(description: &Description) -> Summary {
         let health = Health::of(description);
         let wording = Wording::of(description);
-        let advice = match (health.leader, health.concerns.first()) {
-            (None, concern) => {
-                let outage = health.outage.as_ref().and_then(Outage::advice);
-                outage.or_else(|| concern.map(|concern| concern.next.clone())).unwrap_or_default()
-            }
-            // The sentence already names this concern.
-            (_, Some(concern)) if !health.is_healthy => concern.next.clone(),
-            (_, Some(concern)) => concern.to_string(),
-            (_, None) => String::new(),
+        let state = Grade::of(description, &health);
+        let mut others: Vec<&Concern> = health.concerns.iter().collect();
+        let named = find_named(&health).map(|at| others.remove(at));
+        let advice = if health.leader.is_none() {
+            let outage = health.outage.as_ref().and_then(Outage::advice);
+            outage.or_else(|| others.first().map(|concern| concern.next.clone())).unwrap_or_default()
+        } else if let Some(concern) = named {
+            concern.next.clone()
+        } else if others.is_empty() {
+            String::new()
+        } else {
+            others.remove(0).to_string()
         };
-        // With a leader, the sentence and the advice are about the first concern.
-        let others = health.concerns.iter().skip(usize::from(health.leader.is_some()));
         Summary {
-            state: Grade::of(description, &health),
-            sentence: sentence(description, &health, &wording),
+            state,
+            sentence: sentence(description, &health, named, &wording),
             advice: wording.sentence(&advice),
-            more: others.map(|concern| wording.sentence(&concern.to_string())).collect(),
+            more: others.iter().map(|concern| wording.sentence(&concern.to_string())).collect(),
             remedies: Remedy::list(description, &health),
             has_backup: !JobStatus::all(description).is_empty(),
             facts: facts(description, &health).iter().map(|fact| wording.sentence(fact)).collect(),
             can_lose: health.tolerates,
         }
     }
+}
+
+/// The position of the concern that the sentence names. It skips the hint about too few voters, because it says how many may fail.
+fn find_named(health: &Health) -> Option<usize> {
+    health.leader?;
+    health.concerns.iter().position(|concern| !health.is_healthy || concern.about != About::Spare)
 }
 
 fn facts(description: &Description, health: &Health) -> Vec<String> {
@@ -70,14 +80,19 @@ fn facts(description: &Description, health: &Health) -> Vec<String> {
     let safety = health.safety.iter().map(|safety| ("safety", safety.to_string()));
     safety
         .chain(space.iter().flat_map(|space| space.facts(&names, false)))
-        .chain(History::of(best, health.leader).facts(false))
-        .map(|(label, text)| format!("{label}: {text}"))
+        .map(|(label, text)| format!("{}: {text}", if label == "convert" { "conversion" } else { label }))
+        .chain(History::of(best, health.leader).describe())
         .chain(FarReplica::all(description).iter().map(|it| format!("Far replica: {}", it.line(&names))))
         .chain(JobStatus::all(description).iter().map(|job| format!("Backup: {}", job.line())))
         .collect()
 }
 
-fn sentence(description: &Description, health: &Health, wording: &Wording) -> String {
+fn sentence(
+    description: &Description,
+    health: &Health,
+    named: Option<&Concern>,
+    wording: &Wording,
+) -> String {
     let here = health.voters_heard;
     let all = best_informed(description).map_or(0, |best| best.voters.len());
     if health.leader.is_none() && health.is_incomplete {
@@ -87,8 +102,10 @@ fn sentence(description: &Description, health: &Health, wording: &Wording) -> St
         let why = health.outage.as_ref().map(Outage::sentence).unwrap_or_default();
         return wording.sentence(&format!("files cannot be read or written now: {why}"));
     }
-    let wrong = health.concerns.first().filter(|_| !health.is_healthy);
-    let wrong = wrong.map_or_else(String::new, |concern| format!("{}. ", wording.sentence(&concern.what)));
+    if let Some(concern) = named.filter(|concern| concern.about == About::Safety) {
+        return wording.sentence(&concern.what);
+    }
+    let wrong = named.map_or_else(String::new, |concern| format!("{}. ", wording.sentence(&concern.what)));
     let missing_chunks: u64 = connected_reports(description).map(|report| report.endangered_chunks()).sum();
     let is_unpaired =
         all == 1 && best_informed(description).is_some_and(|best| best.paired_partner().is_none());
@@ -96,7 +113,9 @@ fn sentence(description: &Description, health: &Health, wording: &Wording) -> St
         match (missing_chunks, health.safety.as_ref().map(|safety| safety.machines + safety.far.len())) {
             (0, Some(1)) => return format!("{wrong}Files are on one machine only"),
             (0, _) if is_unpaired && !health.is_healthy => "some files may have only one copy",
-            (0, _) => "files are safe",
+            (0, _) if health.is_healthy && named.is_none() => "files are safe",
+            (0, _) if health.reads.is_ok() && !may_lack_content(description) => "all files can be read",
+            (0, _) => "some files may not be readable",
             _ => "some files have too few copies",
         };
     let loss = match health.tolerates {
