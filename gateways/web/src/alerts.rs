@@ -42,8 +42,11 @@ pub(crate) enum Action {
 
 /// `GET /api/alerts`.
 pub(crate) async fn list(page: &Page, client: &Client) -> Result<Response<Body>, Refusal> {
-    let overview = Overview::read(client).await?;
+    let mut overview = Overview::read(client).await?;
     let wording = Wording::of(&page.description().await?);
+    for message in &mut overview.sent {
+        message.title = wording.clause(&message.title);
+    }
     let show = |Warning { what, next, is_problem }| ShownWarning {
         title: wording.sentence(&what),
         what,

@@ -8,9 +8,8 @@
 
 use std::time::Duration;
 
-use gossamer_actions::machines::name_machine;
+use gossamer_actions::health::Wording;
 use gossamer_client::NodeChannel;
-use gossamer_proto::report::machine_names::MachineNames;
 use gossamer_proto::v1::{Code, Failure};
 use tonic::{Response, Status};
 
@@ -28,7 +27,7 @@ impl Member {
     /// Finds the machine of `node`. Refuses at once if it is not running.
     pub(crate) async fn find(page: &Page, node: u64) -> Result<Self, Refusal> {
         let description = page.description().await?;
-        let name = name_machine(&MachineNames::of(&description), node);
+        let name = Wording::of(&description).label(node);
         let running = description.nodes.iter().chain(&description.far).filter(|state| state.connected);
         let Some(report) = running.flat_map(|state| &state.report).find(|report| report.id == node) else {
             return Err(unavailable(format!("{name} does not answer; switch it on, and try again")));

@@ -23,6 +23,17 @@ const TERMS: &[Translation] = &[
     ("running node", "running machine"),
     ("unreachable node", "unreachable machine"),
     ("the node is still starting", "the machine is still starting"),
+    ("as a new node", "as a new machine"),
+    ("start a node", "start a machine"),
+    ("the node then uses", "the machine then uses"),
+    ("the node's user", "Gossamer's user"),
+    ("three voters can", "three voting machines can"),
+    ("1 chunk has too few", "1 part of a file has too few"),
+    ("chunks have too few", "parts of files have too few"),
+    ("has all chunks", "has all content"),
+    ("the missing chunks", "the missing content"),
+    ("no room for chunks", "no room for large files"),
+    ("a chunk disk", "a disk"),
 ];
 
 /// What the web UI calls the machines of a cluster.
@@ -58,6 +69,11 @@ impl Wording {
         let text = translate(&replace_commands(text), TERMS);
         let named = self.name_machines(&text);
         if self.read_machines(&text).is_some() { named } else { capitalize(&named) }
+    }
+
+    /// Translates a text that goes on after another, or that begins with a name.
+    pub fn clause(&self, text: &str) -> String {
+        self.name_machines(&translate(&replace_commands(text), TERMS))
     }
 
     fn name_machines(&self, text: &str) -> String {

@@ -10,21 +10,12 @@ pub mod disks;
 mod removal;
 
 use gossamer_proto::health::connected_reports;
-use gossamer_proto::report::machine_names::MachineNames;
 use gossamer_proto::v1::{Description, ShareReport};
 
 use crate::Consequences;
+use crate::health::Wording;
 use crate::text::size;
 pub use removal::{FewerVoters, MachineRemoval, Risk};
-
-/// Returns the name of a node's machine, or the number of the node if that name is unknown or ambiguous.
-pub fn name_machine(names: &MachineNames, node: u64) -> String {
-    match names.get(node) {
-        Some(name) if names.find(name) == Ok(node) => name.to_owned(),
-        Some(name) => format!("{name} (no. {node})"),
-        None => format!("machine no. {node}"),
-    }
-}
 
 /// Whether some content of large files is only on machines that do not answer.
 pub fn has_unheard_shards(description: &Description) -> bool {
@@ -35,7 +26,7 @@ pub fn has_unheard_shards(description: &Description) -> bool {
 
 /// Returns what draining `node` does. It is harmless: every copy is made elsewhere before the machine drops its own.
 pub fn describe_drain(description: &Description, node: u64) -> Consequences {
-    let name = name_machine(&MachineNames::of(description), node);
+    let name = Wording::of(description).label(node);
     let bytes = find_share(description, node).map_or(0, |share| share.assigned_bytes + share.surplus_bytes);
     let lines = vec![
         format!("{} of large files move from {name} to the other machines", size::bytes(bytes)),

@@ -29,7 +29,12 @@ const COMMANDS: &[Translation] = &[
     ("`gossamer node remove *`", "remove it under Machines"),
     ("`gossamer node drain *` first", "drain it first"),
     ("add another with `gossamer disk add`", "add another under Machines"),
+    ("run `gossamer disk list` there", "see its disks under Machines"),
+    ("`gossamer disk add *` tries it again", "“Try again” under Machines uses it again"),
+    ("`gossamer disk remove --lost *` there", "give it up under Machines"),
     // Storage
+    ("discard it with `gossamer purge`", "purge it under Storage"),
+    ("remove files and `gossamer purge`", "remove files and purge them under Storage"),
     ("raise it with `gossamer quota set`", "raise it under Storage"),
     ("have it raised with `gossamer quota set`", "have it raised"),
     ("`gossamer quota ls` shows", "the Storage screen shows"),
@@ -58,11 +63,13 @@ const COMMANDS: &[Translation] = &[
     ("`gossamer invite NAME --own /` gives you one", "invite yourself under People"),
     ("`gossamer session end ID` ends one", "end one under Account"),
     ("see `gossamer session ls`", "end some under People"),
+    ("run `gossamer key adopt LINK` with the token", "adopt it under People with the token"),
     // Settings
     ("`gossamer config set keep 3d` turns it on", "the setting `keep` turns it on"),
     ("`gossamer config set keep 0` turns", "setting `keep` to 0 turns"),
     ("run `gossamer config set voters 3`", "set `voters` to 3 under Settings"),
     ("run `gossamer config set mdns on`", "turn `mdns` on under Settings"),
+    ("run `gossamer config set encrypted-disks off`", "turn `encrypted-disks` off under Settings"),
     ("with `gossamer config set`", "under Settings"),
 ];
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use gossamer_actions::text::web_ui::replace_commands;
 use gossamer_proto::health::connected_reports;
 use gossamer_proto::hex;
 use gossamer_proto::report::backup::{Attendance, Fault, JobStatus};
@@ -188,7 +189,7 @@ impl Job {
             name: job.name.clone(),
             machine: one_line(job.machine()),
             state,
-            problem: status.problem(),
+            problem: status.problem().as_deref().map(replace_commands),
             every_ms: job.every_ms(),
             last: job.succeeded.as_ref().map(|run| LastBackup {
                 unix_ms: run.unix_ms,

@@ -3,14 +3,12 @@
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
-use gossamer_actions::health::Conversion;
-use gossamer_actions::machines::name_machine;
+use gossamer_actions::health::{Conversion, Wording};
 use gossamer_client::best_informed;
 use gossamer_client::endpoints::machine_host;
 use gossamer_proto::health::connected_reports;
 use gossamer_proto::report::disk::{DiskState, is_waking, use_name};
 use gossamer_proto::report::far::FarReplica;
-use gossamer_proto::report::machine_names::MachineNames;
 use gossamer_proto::report::outage::{is_arbiter, is_lately, replicas};
 use gossamer_proto::transport::channel::Body;
 use gossamer_proto::v1::{Barred, Description, DiskReport, Duty, NodeReport, NodeState};
@@ -84,7 +82,8 @@ struct Disk<'a> {
 
 pub(super) async fn list(page: &Page) -> Result<Response<Body>, Refusal> {
     let description = page.description().await?;
-    let (names, here) = (MachineNames::of(&description), find_own_node(page));
+    let wording = Wording::of(&description);
+    let here = find_own_node(page);
     let far: Vec<u64> = FarReplica::all(&description).iter().map(|replica| replica.status.id).collect();
     let draw = |id: u64| {
         let state = description
@@ -92,7 +91,7 @@ pub(super) async fn list(page: &Page) -> Result<Response<Body>, Refusal> {
             .iter()
             .chain(&description.far)
             .find(|state| state.report.as_ref().is_some_and(|report| report.id == id));
-        let machine = Machine::of(id, name_machine(&names, id), state);
+        let machine = Machine::of(id, wording.label(id), state);
         Machine { is_here: id == here, is_far: far.contains(&id), ..machine }
     };
     let spread = best_informed(&description).and_then(|best| best.spread.as_ref());

@@ -4,9 +4,9 @@
 //! - A machine does not remove itself: it would stop before it could answer.
 //! - The number of voters falls only after a confirmation of its own.
 
-use gossamer_actions::machines::{FewerVoters, MachineRemoval, describe_drain, name_machine};
+use gossamer_actions::health::Wording;
+use gossamer_actions::machines::{FewerVoters, MachineRemoval, describe_drain};
 use gossamer_client::{AskError, Client, Kind, Removal, RemoveNodeError};
-use gossamer_proto::report::machine_names::MachineNames;
 use gossamer_proto::transport::channel::Body;
 use hyper::{Response, StatusCode};
 use serde::{Deserialize, Serialize};
@@ -75,7 +75,7 @@ pub(super) async fn remove(
     node: u64,
     RemovalRequest { fewer_voters, confirmation }: RemovalRequest,
 ) -> Result<Response<Body>, Refusal> {
-    let name = name_machine(&MachineNames::of(&page.description().await?), node);
+    let name = Wording::of(&page.description().await?).label(node);
     if node == find_own_node(page) {
         return Err(Refusal::invalid(format!(
             "{name} serves this web UI, and cannot remove itself; open the web UI of another machine"
