@@ -1,9 +1,8 @@
 //! `gossamer key`: keys of people and programs, and what each may do.
 
-use std::collections::BTreeSet;
-
 use gossamer_actions::rights::{
-    Remains, TypedRights, date, describe_end, find_remaining_access, list_dependents, scope,
+    Remains, TypedRights, date, describe_end, find_remaining_access, list_dependents,
+    list_suspended_with_maker, scope,
 };
 use gossamer_actions::text::name::shown;
 use gossamer_client::{AskError, Client, KeyInfo, Kind};
@@ -294,8 +293,7 @@ fn print(common: &Common, keys: Vec<KeyInfo>) -> Result<(), Failure> {
     if common.json {
         return keys.into_iter().map(Row::of).try_for_each(|row| show::json(&row));
     }
-    let people = keys.iter().filter(|key| key.binding.as_ref().is_some_and(|binding| binding.is_suspended()));
-    let made: BTreeSet<String> = people.flat_map(|person| list_dependents(&keys, &person.name)).collect();
+    let made = list_suspended_with_maker(&keys);
     let lines: Vec<Vec<String>> = keys.iter().flat_map(|key| lines(key, made.contains(&key.name))).collect();
     table::lines(&lines, &[]).iter().try_for_each(|line| show::line(line))
 }

@@ -73,7 +73,7 @@ export async function endKey(key, done) {
   const noun = key.holder === 'link' || key.holder === 'group' ? key.holder : 'key';
   const path = `/api/keys/${encodeURIComponent(key.name)}`;
   const sent = await confirmAndSend({ title: `End the ${describeKey(key)}`, button: `End the ${noun}`, method: 'DELETE', path });
-  showRemaining(`What ${key.name} has set up stays`, sent?.answer);
+  showRemaining(`What ${key.link ? 'the link' : key.name} has set up stays`, sent?.answer);
   done();
 }
 

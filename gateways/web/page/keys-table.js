@@ -26,7 +26,8 @@ import { drawTable } from './table.js';
  * @property {string[]} withheld
  * @property {string[]} groups
  * @property {?string[]} policies
- * @property {?{name: string}} link
+ * @property {?{name: string, suspended: boolean}} link
+ * @property {boolean} has_suspended_maker
  * @property {boolean} is_administrator
  * @property {?string} until
  * @property {?string} last_used
@@ -106,6 +107,8 @@ function drawRights(key) {
  * @param {string} place
  */
 function explainUseless(key, place) {
+  if (key.has_suspended_maker) return ' (suspended with its maker)';
+  if (key.link?.suspended) return ' (suspended)';
   if (key.withheld.includes(place)) return ' (limited by its maker)';
   if (key.asleep.includes(place)) return ' (asleep)';
   return key.gone.includes(place) ? ' (not there)' : '';
@@ -135,6 +138,8 @@ function drawButtons(key, { keys }, done) {
   const canSignIn = holder !== 'link' && holder !== 'group' && name !== GUESTS && !key.policies;
   /** @type {(label: string, fullLabel: string, act: () => unknown) => HTMLElement} */
   const button = (label, fullLabel, act) => actionButton(label, act, { name: fullLabel });
+  // Two links may lead to one place. After a redraw, the focus returns to the button with the same label.
+  const what = key.link ? `${describeKey(key)}, ${name}` : describeKey(key);
   const role = key.is_administrator ? 'Remove administrator' : 'Make administrator';
   return [
     holder !== 'link' && !key.policies && !key.is_administrator && button('Rights', `Rights of ${name}`, () => changeRights(key, done)),
@@ -142,7 +147,7 @@ function drawButtons(key, { keys }, done) {
     canSignIn && ownsAll && button('Sessions', `Sessions of ${name}`, () => showSessions(key, done)),
     canSignIn && ownsAll && mayManage && button(holder === 'program' ? 'Invite' : 'Invite again', `Invite ${name} to choose a password`, () => invite(name, [], done)),
     holder === 'person' && session.is_owner && button(role, `${role}: ${name}`, () => toggleAdministrator(key, done)),
-    maker !== null && ![maker, name].includes(session.name) && button('Adopt', `Adopt the ${describeKey(key)}`, () => adoptKey(key, done)),
-    name !== GUESTS && mayManage && button('End', `End the ${describeKey(key)}`, () => endKey(key, done)),
+    maker !== null && ![maker, name].includes(session.name) && button('Adopt', `Adopt the ${what}`, () => adoptKey(key, done)),
+    name !== GUESTS && mayManage && button('End', `End the ${what}`, () => endKey(key, done)),
   ];
 }

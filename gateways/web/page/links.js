@@ -94,7 +94,7 @@ export function describeLink(link) {
     el('p.soft', {}, terms.filter(Boolean).join(' · ')),
     limit && el('p.soft', {}, `For uploads: ${bytes(used.bytes)} of ${bytes(limit.bytes)}, ${used.files} of ${counted(limit.files, 'file')}.`),
     el('p.soft', {}, origin && `Made ${origin}. `, 'Its address contains ', el('code', {}, key), '.'),
-    suspended && el('p.soft', {}, `Suspended: ${maker} no longer has the rights for this.`),
+    suspended && el('p.soft', {}, `Suspended: ${maker ?? 'its maker'} no longer has the rights for this.`),
     asleep && el('p.soft', {}, 'Asleep: its file was deleted or moved. It works again if that file comes back.'),
     gone && el('p.soft', {}, name.endsWith('/') ? 'This folder is gone. The link will open the next one of this name.' : 'This file is gone.'));
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use gossamer_actions::rights::{
     Departure, ListedLink, Remains, TypedRights, date, describe_end, describe_revocation,
-    find_remaining_access, list_dependents, scope,
+    find_remaining_access, list_dependents, list_suspended_with_maker, scope,
 };
 use gossamer_actions::text::name::shown;
 use gossamer_client::KeyInfo;
@@ -59,12 +59,14 @@ struct KeyResponse {
     asleep: Vec<String>,
     /// The other places that do not exist.
     gone: Vec<String>,
-    /// What it opens and on which terms, if it is a guarded link.
+    /// What it opens and on which terms, if it is a link.
     link: Option<ListedLink>,
     /// The key that limits it, and with which it ends.
     maker: Option<String>,
     /// Where its maker allows less.
     withheld: Vec<String>,
+    /// It allows nothing, because the provider has suspended a person among its makers.
+    has_suspended_maker: bool,
     /// The keys and links that end with it.
     dependents: Vec<String>,
     /// The groups whose rights add to these.
@@ -107,7 +109,12 @@ enum Holder {
 }
 
 impl KeyResponse {
-    fn of(key: KeyInfo, people: &BTreeMap<String, Holder>, dependents: Vec<String>) -> Self {
+    fn of(
+        key: KeyInfo,
+        people: &BTreeMap<String, Holder>,
+        dependents: Vec<String>,
+        suspended: &BTreeSet<String>,
+    ) -> Self {
         let other = match &key.name {
             name if name.starts_with(KEY_PREFIX) => Holder::Link,
             name if group::is_name(name) => Holder::Group,
@@ -120,11 +127,12 @@ impl KeyResponse {
         let (read, write, own) = (with(Rights::READ), with(Rights::WRITE), with(Rights::OWN));
         KeyResponse {
             holder: people.get(&key.name).copied().unwrap_or(other),
-            link: key.link.as_ref().and_then(|_| ListedLink::of(&key)),
+            link: ListedLink::of(&key),
             read,
             write,
             own,
             until: key.until_ms.map(gossamer_client::json::time),
+            has_suspended_maker: suspended.contains(&key.name),
             dependents,
             maker: key.maker,
             groups: key.groups,
@@ -167,11 +175,12 @@ impl Page {
         let bound = keys.iter().filter(|key| key.binding.is_some()).map(|key| key.name.clone());
         people.extend(with_password.into_iter().chain(bound).map(|name| (name, Holder::Person)));
         let makers: BTreeSet<&String> = keys.iter().filter_map(|key| key.maker.as_ref()).collect();
+        let suspended = list_suspended_with_maker(&keys);
         let describe = |key: &KeyInfo| {
             // Each search goes through all keys, and few keys are makers.
             let dependents =
                 if makers.contains(&key.name) { list_dependents(&keys, &key.name) } else { Vec::new() };
-            KeyResponse::of(key.clone(), &people, dependents)
+            KeyResponse::of(key.clone(), &people, dependents, &suspended)
         };
         Ok(json(&keys.iter().map(describe).collect::<Vec<_>>()))
     }

@@ -32,6 +32,12 @@ pub fn list_dependents(keys: &[KeyInfo], name: &str) -> Vec<String> {
     found.split_off(1)
 }
 
+/// The names of the keys and links that allow nothing, because the provider has suspended a person among their makers.
+pub fn list_suspended_with_maker(keys: &[KeyInfo]) -> BTreeSet<String> {
+    let people = keys.iter().filter(|key| key.binding.as_ref().is_some_and(|binding| binding.is_suspended()));
+    people.flat_map(|person| list_dependents(keys, &person.name)).collect()
+}
+
 /// What ended keys have set up, and what still works.
 #[derive(Default)]
 pub struct Remains {

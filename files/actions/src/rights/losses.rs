@@ -7,6 +7,7 @@ use gossamer_proto::rights::{EVERYTHING, Rights, contains, topics_of};
 
 use super::ending::list_dependents;
 use super::groups::list_members;
+use super::links::ListedLink;
 use crate::Consequences;
 
 /// Of the end of a key, a link or a group.
@@ -25,7 +26,7 @@ pub fn describe_end(keys: &[KeyInfo], name: &str) -> Consequences {
         return Consequences { lines: vec![line], question: Some("end the link".to_owned()) };
     }
     let mut lines = vec![format!("everybody who uses {name} is signed out at once; the files stay")];
-    let dependents = list_dependents(keys, name).join(", ");
+    let dependents = describe_keys(keys, &list_dependents(keys, name));
     if dependents.is_empty() {
         return Consequences { lines, question: Some(format!("end the key {name} for good")) };
     }
@@ -58,7 +59,7 @@ pub fn describe_revocation(
     let mut affected = list_members(keys, name);
     affected.extend(list_dependents(keys, name));
     if !lines.is_empty() && !affected.is_empty() {
-        lines.push(format!("this also limits {}", affected.join(", ")));
+        lines.push(format!("this also limits {}", describe_keys(keys, &affected)));
     }
     Consequences { lines, question: None }
 }
@@ -101,7 +102,7 @@ pub fn describe_demotion(keys: &[KeyInfo], name: &str) -> Consequences {
     let mut lines = vec![format!("only the rights that were granted to {name} and their groups stay")];
     let dependents = list_dependents(keys, name);
     if !dependents.is_empty() {
-        lines.push(format!("this also limits {}", dependents.join(", ")));
+        lines.push(format!("this also limits {}", describe_keys(keys, &dependents)));
     }
     Consequences { lines, question: None }
 }
@@ -116,6 +117,15 @@ pub fn name_purpose(purpose: Purpose) -> &'static str {
         Purpose::Password(Protocol::WebDav) => "WebDAV password",
         Purpose::Password(Protocol::Pair) => "pair key",
     }
+}
+
+/// The name of a link tells nothing, so it follows the place to which the link leads.
+fn describe_keys(keys: &[KeyInfo], names: &[String]) -> String {
+    let describe = |name: &String| match keys.iter().find(|key| key.name == *name).and_then(ListedLink::of) {
+        Some(link) => format!("the link to {} ({name})", link.name),
+        None => name.clone(),
+    };
+    names.iter().map(describe).collect::<Vec<_>>().join(", ")
 }
 
 fn describe_scope(scope: &str) -> String {

@@ -12,7 +12,7 @@ mod typed;
 
 pub use bound::{BoundRight, DanglingGrant, find_folder_links, find_left_behind, find_stranded, take_along};
 pub use departure::Departure;
-pub use ending::{Remains, list_dependents};
+pub use ending::{Remains, list_dependents, list_suspended_with_maker};
 pub use groups::{list_members, spell_group};
 pub use home::Home;
 pub use links::{ListedLink, choose_limit, list_links};

@@ -68,3 +68,12 @@ async fn the_audit_log_comes_in_pages_and_only_to_owners_of_everything() {
     assert_eq!(anna.get("/api/audit").await.status, 403);
     assert_eq!(anna.send("POST", "/api/administrators", promotion).await.status, 403);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_link_without_terms_is_listed_by_its_place() {
+    let (_cluster, owner) = start().await;
+    assert_eq!(owner.send("PUT", "/files/photos/rome.jpg", "x").await.status, 200);
+    let link = json!({ "name": "photos/rome.jpg" });
+    assert_eq!(owner.send("POST", "/api/links", link.to_string()).await.status, 200);
+    assert_eq!(owner.get("/api/keys").await.json()[0]["link"]["name"], "photos/rome.jpg");
+}
