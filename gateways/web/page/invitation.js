@@ -1,7 +1,7 @@
 /** What the link of an invitation opens. Only sending its form spends the invitation. */
 
 import { ask } from './api.js';
-import { coded, el } from './elements.js';
+import { el, showError } from './elements.js';
 import { newPassword } from './password.js';
 import { leaveForProvider } from './provider.js';
 import { signIn } from './session.js';
@@ -19,7 +19,7 @@ export function show(main, path) {
     (answer) => door.replaceWith(answer?.provider ? toProvider(invitation) : form(invitation)),
     (problem) => door.replaceChildren(
       el('h2', {}, problem.passes ? 'The invitation cannot be checked now' : 'This invitation does not work'),
-      el('p.error', { role: 'alert' }, coded(problem.message)),
+      showError(el('p.error', { role: 'alert' }), problem),
       el('div', {}, problem.passes
         ? el('button', { type: 'button', onclick: () => location.reload() }, 'Try again')
         : el('a.button', { href: '#/files/' }, 'Sign in'))));
@@ -32,7 +32,7 @@ export function show(main, path) {
 function toProvider(invitation) {
   const [name] = invitation.split('@');
   const error = el('p.error', { role: 'alert' });
-  const leave = () => leaveForProvider({ invitation }).catch((problem) => error.replaceChildren(...coded(problem.message)));
+  const leave = () => leaveForProvider({ invitation }).catch((problem) => showError(error, problem));
   return el('section.door', { 'aria-labelledby': 'door-title' },
     el('h2', { id: 'door-title' }, `Welcome, ${name}`),
     el('p', {}, `The account with which you sign in next becomes ${name} here.`),
@@ -53,7 +53,7 @@ function form(invitation) {
     event.preventDefault();
     button.disabled = true;
     signIn({ invitation, password: value() }).then(() => location.replace('#/files/'), (problem) => {
-      error.replaceChildren(...coded(problem.message));
+      showError(error, problem);
       button.disabled = false;
     });
   };

@@ -42,7 +42,7 @@ export function invite(known, groups, done) {
   const { dialog } = ask({
     title: `Invite ${known ?? 'a person'}`, button: 'Make the link',
     content: known
-      ? [el('p', {}, `Whoever opens the link chooses a new password for ${known}. That ends the former password and its sessions.`), method]
+      ? [el('p', {}, `The person who opens the link chooses a new password for ${known}. That ends the former password and its sessions.`), method]
       : [name.element, choices, method],
     act: async () => {
       const hasRights = joined.value().length > 0 || home.checked || hasOwn.checked;
