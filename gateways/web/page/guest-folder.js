@@ -1,6 +1,7 @@
 /** Adds the viewer to the page of a link to a folder. Without this script, each file opens by itself. */
 
 import { Problem, problem, query, ROOT } from './api.js';
+import { guardClicks } from './clicks.js';
 import { el } from './elements.js';
 import { last } from './format.js';
 import { showThumbnail } from './thumbnails.js';
@@ -84,6 +85,7 @@ function retry(tile) {
   if (tile.src.endsWith('?thumbnail=tile')) showThumbnail(frame, { name, type: 'image/jpeg' }, LINK);
 }
 
+guardClicks();
 document.head.append(el('link', { rel: 'stylesheet', href: `${ROOT}/page/viewer.css` }));
 
 for (const tile of document.querySelectorAll('img')) {

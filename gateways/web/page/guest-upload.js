@@ -1,5 +1,6 @@
 /** The page of an upload link: takes the files that a guest chooses, sends one after the other, and shows how far each is. */
 
+import { guardClicks } from './clicks.js';
 import { el, say } from './elements.js';
 import { bytes, counted, number } from './format.js';
 import { GuestUpload } from './guest-send.js';
@@ -81,6 +82,8 @@ async function sendWaiting() {
   showTotal();
   (await awake)?.release();
 }
+
+guardClicks();
 
 picker.addEventListener('change', () => {
   for (const file of picker.files ?? []) {

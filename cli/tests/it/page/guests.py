@@ -88,12 +88,15 @@ def shows(page):
     guest.get_by_role("link", name="IMG_9.png").tap()
     guest.get_by_role("dialog", name="IMG_9.png").get_by_role("button", name="Next file").tap()
     until(guest, lambda: guest.get_by_role("dialog", name="IMG_10.png").locator("img").evaluate_all(LOADED) == 1)
+    downloads = []
+    guest.on("download", lambda download: downloads.append(download))
     with guest.expect_download() as download:
-        guest.get_by_role("button", name="Download").tap()
+        guest.get_by_role("button", name="Download").dblclick()
     assert download.value.path().read_bytes() == picture(200)
     guest.go_back()
     guest.get_by_role("dialog").wait_for(state="detached")
     shown(guest, "Download as ZIP")
+    assert len(downloads) == 1, "a double click counts once"
     assert fits(guest) and fetched(guest.url.replace("https:", "http:")) == 401
     size = guest.get_by_role("link", name="<b>film.bin").locator("small").inner_text()
     assert size == "17.0 MiB", f"{size} is not in the units of the owner's page"

@@ -94,7 +94,7 @@ impl Display for Markup {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let ListResponse { folders, files, next, .. } = &self.names;
         let up = if self.has_parent { r#"<a href="../">Folder above</a>"# } else { "" };
-        writeln!(f, r#"<nav>{up}<a href="?zip=1">Download as ZIP</a></nav>"#)?;
+        writeln!(f, r#"<nav>{up}<a class="button" href="?zip=1">Download as ZIP</a></nav>"#)?;
         if folders.is_empty() && files.is_empty() {
             writeln!(f, "<p>This folder is empty.</p>")?;
         }
