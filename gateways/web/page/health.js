@@ -10,8 +10,14 @@ const EVERY_MS = 1000;
 /** A hidden tab needs the state only for its title and icon, and to move its uploads away from a dead machine. */
 const HIDDEN_EVERY_MS = 15_000;
 
-/** Longest wait for one machine, in ms: a dead one has to show within 3 s. */
+/** The usual wait for one machine, in ms: a dead one has to show within 3 s. */
 const ANSWER_MS = 1500;
+
+/** Longest wait for a machine that is slow, or whose answers queue behind uploads, in ms. */
+const SLOW_ANSWER_MS = 8000;
+
+/** The part of a longer wait that remains after each quick answer. */
+const PATIENCE_DECAY = 0.8;
 
 /** For how long rates are averaged, in ms: machines report about every second. */
 const RATE_MS = 6000;
@@ -23,6 +29,10 @@ const listeners = new Set();
 const counters = new Map();
 let homeIsBack = false;
 let counted = '';
+/** The present wait for one machine, in ms. It follows the time that the machine of this page has lately needed. */
+let patienceMs = ANSWER_MS;
+/** The one request to that machine that may outlast its poll. */
+let lingering = null;
 
 /** Calls `listener` after each poll, answered or not; returns a function that unsubscribes it. */
 export function follow(listener) {
@@ -36,7 +46,14 @@ export async function start() {
   for (;;) {
     const began = performance.now();
     await look();
-    for (const listener of listeners) listener();
+    for (const listener of listeners) {
+      try {
+        listener();
+      } catch (error) {
+        // A fault of one screen must not end the polling, on which the headline and the uploads depend.
+        reportError(error);
+      }
+    }
     await pause(document.hidden ? HIDDEN_EVERY_MS : Math.max(100, began + EVERY_MS - performance.now()));
   }
 }
@@ -54,8 +71,26 @@ function pause(ms) {
   });
 }
 
+async function request(base, timeout) {
+  const began = performance.now();
+  const cluster = await ask('GET', '/api/cluster', undefined, { base, timeout });
+  if (base === '') {
+    const needed = 2 * (performance.now() - began);
+    patienceMs = Math.min(SLOW_ANSWER_MS, Math.max(ANSWER_MS, needed, PATIENCE_DECAY * patienceMs));
+  }
+  return { base, cluster };
+}
+
+/** Asks one machine. Only a late answer tells a slow machine from a dead one, so that of this page gets the time for it. */
+function question(base) {
+  if (base !== '') return request(base, patienceMs);
+  const answers = lingering ? [request('', patienceMs)] : [];
+  lingering ??= request('', SLOW_ANSWER_MS).finally(() => { lingering = null; });
+  const late = new Promise((_, reject) => { setTimeout(reject, patienceMs); });
+  return Promise.race([Promise.any([lingering, ...answers]), late]);
+}
+
 async function look() {
-  const question = (base) => ask('GET', '/api/cluster', undefined, { base, timeout: ANSWER_MS }).then((cluster) => ({ base, cluster }));
   if (homeIsBack) now.base = '';
   homeIsBack = false;
   if (now.base !== '') question('').then(() => { homeIsBack = true; }, () => {});

@@ -115,9 +115,22 @@ export async function store(item) {
       item.note = `${error.message} Trying again.`;
       if (item.sent > before) failures = 0;
     }
-    await new Promise((resolve) => { setTimeout(resolve, Math.min(PAUSE_MS, 300 * 2 ** failures)); });
+    await pause(Math.min(PAUSE_MS, 300 * 2 ** failures), item.stop.signal);
     item.note = '';
   }
+}
+
+/** Waits this long, or until the upload is stopped. */
+function pause(ms, signal) {
+  return new Promise((resolve) => {
+    const end = () => {
+      clearTimeout(timer);
+      signal.removeEventListener('abort', end);
+      resolve();
+    };
+    const timer = setTimeout(end, signal.aborted ? 0 : ms);
+    signal.addEventListener('abort', end);
+  });
 }
 
 /**
