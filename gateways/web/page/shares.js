@@ -3,7 +3,7 @@
 import { followApplications } from './applications.js';
 import { actionButton } from './button.js';
 import { confirmAndSend } from './confirm.js';
-import { coded, el } from './elements.js';
+import { coded, copyable, el } from './elements.js';
 import { counted, moment } from './format.js';
 import { LiveSection } from './live.js';
 import { askForShare } from './shares-add.js';
@@ -14,7 +14,7 @@ import { drawTable } from './table.js';
  *   closed: ?keyof typeof CLOSED}} Share
  * @typedef {{by: ?string, mount: ?{folder: string, machine: string, mount_point: string}, begun_ms: number, is_reachable: boolean,
  *   locked_files: number}} Connection
- * @typedef {{shares: Share[], server: ?string, obstacle: ?string, connections: Connection[]}} Overview
+ * @typedef {{shares: Share[], server: ?string, obstacle: ?string, lacks_service: boolean, connections: Connection[]}} Overview
  */
 
 const CLOSED = {
@@ -72,10 +72,23 @@ function drawOverview(overview, refresh) {
 }
 
 /** @param {Overview} overview */
-function describeService({ shares, server, obstacle }) {
+function describeService({ shares, server, obstacle, lacks_service: lacksService }) {
   if (server !== null) return el('p', {}, `The machine ${server} serves the shares.`);
+  if (lacksService) return explainSetup(shares.length > 0);
   if (obstacle === null) return shares.length > 0 && el('p', { role: 'status' }, 'A machine is about to serve the shares.');
   return el(shares.length ? 'p.error' : 'p', {}, coded(`Shares cannot be opened, because ${obstacle}.`));
+}
+
+/**
+ * Samba runs as root, which the web UI never is.
+ * @param {boolean} hasShares
+ */
+function explainSetup(hasShares) {
+  return [
+    el(hasShares ? 'p.error' : 'p', {}, 'Shares cannot be opened, because no machine runs the SMB service. Run this once on each machine:'),
+    copyable('sudo apt install samba samba-vfs-modules && sudo gossamer up --service --smb', 'Command that sets up the SMB service'),
+    el('p.soft', {}, coded('Without systemd, install Samba and run `gossamer up --smb` as root. Shares that you add before that open afterwards.')),
+  ];
 }
 
 /** @param {Share} share */

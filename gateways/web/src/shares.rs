@@ -31,6 +31,8 @@ struct Overview {
     server: Option<String>,
     /// Why none can.
     obstacle: Option<String>,
+    /// No machine runs the SMB service, which only root can set up.
+    lacks_service: bool,
     connections: Vec<Connection>,
 }
 
@@ -113,6 +115,7 @@ async fn show(client: &Client) -> Result<Response<Body>, Refusal> {
         shares: listed.shares.iter().map(|share| ListedShare::of(share, &listed)).collect(),
         server,
         obstacle: listed.state.explain_obstacle(),
+        lacks_service: listed.state.machines.is_empty(),
         connections,
     }))
 }

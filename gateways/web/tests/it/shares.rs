@@ -33,6 +33,7 @@ async fn added_listed_and_removed() {
     let share = &listed["shares"][0];
     assert_eq!([&share["name"], &share["folder"], &share["closed"]], ["home", "family/", "no_access"]);
     assert!(listed["server"].is_null() && listed["obstacle"].is_string(), "{listed}");
+    assert_eq!(listed["lacks_service"], true);
     assert_eq!(listed["connections"][0]["mount"]["machine"], "laptop");
 
     assert_eq!(send("DELETE", json!({ "name": "home", "folder": "other/" })).await, 404);
