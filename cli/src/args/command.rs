@@ -155,7 +155,7 @@ pub(crate) enum Command {
         them earlier."
     )]
     Rm(Rm),
-    /// List and discard unfinished uploads
+    /// List, resume and discard unfinished uploads
     #[command(
         subcommand,
         disable_help_subcommand = true,

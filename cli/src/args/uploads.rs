@@ -1,5 +1,7 @@
 //! The commands of `gossamer uploads`.
 
+use std::path::PathBuf;
+
 use clap::Subcommand;
 
 #[derive(Subcommand, Debug)]
@@ -9,6 +11,15 @@ pub(crate) enum UploadsAction {
     Ls {
         /// A file or folder; default: everything
         name: Option<String>,
+    },
+    /// Complete an upload that was begun in the web UI
+    #[command(after_help = "Examples:\n  gossamer uploads resume rome.mp4 films/rome.mp4\n\n\
+        Only the missing parts are sent, and only if the stored ones equal those of the local file.")]
+    Resume {
+        /// The local file
+        path: PathBuf,
+        /// The name of the upload, as `uploads ls` shows it
+        name: String,
     },
     /// Discard unfinished uploads, which frees their room at once
     #[command(

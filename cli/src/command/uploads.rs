@@ -1,14 +1,18 @@
-//! `gossamer uploads ls` and `rm`, and the hint with which other commands point to them.
+//! `gossamer uploads ls`, `resume` and `rm`, and the hint with which other commands point to them.
+
+use std::path::Path;
 
 use gossamer_actions::unfinished::{self, Upload};
-use gossamer_client::Client;
 use gossamer_client::folders::as_folder;
+use gossamer_client::{Client, FileSource, World};
 use gossamer_proto::name;
 
+use super::put::show_stored;
 use super::{client, full_entry};
 use crate::args::{Common, UploadsAction};
-use crate::failure::{Failure, NOT_FOUND};
+use crate::failure::{FAILED, Failure, NOT_FOUND};
 use crate::question;
+use crate::show::progress::Bar;
 use crate::show::{self, inform, size, table, tell};
 
 pub(super) async fn run(common: &Common, action: UploadsAction) -> Result<(), Failure> {
@@ -18,6 +22,7 @@ pub(super) async fn run(common: &Common, action: UploadsAction) -> Result<(), Fa
             let client = client(common).await?;
             print(common, &find(&client, &name).await?)
         }
+        UploadsAction::Resume { path, name } => Box::pin(resume(common, &path, &full_entry(&name)?)).await,
         UploadsAction::Rm { name, id, yes } => {
             let name = full_entry(&name)?;
             let client = client(common).await?;
@@ -32,6 +37,16 @@ pub(super) async fn run(common: &Common, action: UploadsAction) -> Result<(), Fa
             discard(common, &client, &uploads).await
         }
     }
+}
+
+async fn resume(common: &Common, path: &Path, name: &str) -> Result<(), Failure> {
+    let opened = FileSource::open(&World::real(), path).await;
+    let file = opened.map_err(|error| Failure::new(FAILED, format!("{}: {error}", path.display())))?;
+    let client = client(common).await?;
+    let bar = Bar::new(name, common.quiet);
+    let stored = Box::pin(unfinished::resume(&client, name, &file, &bar)).await;
+    drop(bar);
+    show_stored(common, stored?)
 }
 
 /// Says which uploads stay in these folders, whose files a command removes. The command does not depend on that, so errors are ignored.

@@ -69,7 +69,8 @@ impl FileSource {
         self.opened.attributes
     }
 
-    async fn read(&self, offset: u64, length: usize) -> Result<Bytes, SourceError> {
+    /// Reads any range. Fails if the file has changed since it was opened.
+    pub(crate) async fn read(&self, offset: u64, length: usize) -> Result<Bytes, SourceError> {
         let opened = self.opened.clone();
         self.blocking.run(move || opened.read(offset, length)).await
     }

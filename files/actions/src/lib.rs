@@ -5,7 +5,7 @@
 //!   [`Observer`] gets each step, and the [`Outcome`] has the failures
 //! - [`versions`]: those of a file, also under its former names; [`purge`]: drops old ones
 //! - [`Consequences`]: what any other change would do, and the question that a harmful one needs answered
-//! - [`unfinished`]: lists and discards uploads in parts
+//! - [`unfinished`]: lists, resumes and discards uploads in parts
 //! - [`folder`]: makes an empty one; [`other_name`]: what to call something whose name is taken
 //! - `names`: reads many names; `clash`: finds files that would have the name of a folder; [`condition`]: checks one for a dry run
 //! - [`health`], [`quota`], [`settings`], [`rights`]: the texts that people read about the cluster, and the input that they type

@@ -1,4 +1,4 @@
-//! Lists and discards uploads in parts that were begun and not completed: those of the web UI, of guests and of S3 clients (ADR 158).
+//! Lists, resumes and discards uploads in parts that were not completed: those of the web UI, of guests and of S3 clients (ADR 158).
 //!
 //! # Invariants
 //! - A client sees the uploads in the folders that it may read, and discards those in which it may write.
@@ -7,19 +7,25 @@
 //! # What it does not guarantee
 //! - An upload that is still running looks like one that was interrupted.
 
-use gossamer_client::{Client, Kind, parts};
+use std::cmp::Reverse;
+
+use gossamer_client::parts::{self, ResumeError, Resumption};
+use gossamer_client::{Client, FileSource, Kind, Progress, Stored};
 use gossamer_proto::name::internal::{self, MARK};
 use gossamer_proto::name::{self, is_folder};
 use gossamer_proto::rights::{self, Rights};
 use gossamer_proto::v1::{List, Listed};
 use serde::Serialize;
 
-use crate::names::is_file;
+use crate::names::{find_record, is_file};
 use crate::text::size;
 use crate::{Consequences, Error, usage};
 
 /// Gateways keep records of their own in this bucket, such as sign-outs, whose names look like those of uploads.
 pub const GATEWAY_BUCKET: &str = "0.0.0.0";
+
+/// Maximum number of uploads of one name among which one to resume is looked for.
+const MAX_CANDIDATES: usize = 32;
 
 /// An upload, or the parts that one has left behind. In JSON, fields are only ever added.
 #[derive(Clone, Debug, Serialize)]
@@ -78,6 +84,42 @@ pub async fn list(client: &Client, scope: &str, limit: usize) -> Result<Vec<Uplo
         uploads.extend(list_readable(client, &folder, room).await?);
     }
     Ok(uploads)
+}
+
+/// Lists the uploads of a file in the order in which they are tried for resuming: the one that was last active first.
+pub async fn list_candidates(client: &Client, name: &str) -> Result<Vec<Upload>, Error> {
+    let mut candidates = list(client, name, MAX_CANDIDATES).await?;
+    candidates.sort_by_key(|candidate| Reverse(candidate.modified_ms));
+    Ok(candidates)
+}
+
+/// Completes an upload of `name` that the web UI has begun with the same content as `file` has.
+pub async fn resume(
+    client: &Client,
+    name: &str,
+    file: &FileSource,
+    progress: &impl Progress,
+) -> Result<Stored, Error> {
+    name::check(name).map_err(usage)?;
+    let convert = |error: ResumeError| Error::new(error.kind(), error);
+    let candidates = list_candidates(client, name).await?;
+    if candidates.is_empty() {
+        return Err(Error::new(Kind::NotFound, format!("{name}: no such unfinished upload")));
+    }
+    for candidate in &candidates {
+        let found = Box::pin(Resumption::find(client, name, &candidate.id, file)).await.map_err(convert)?;
+        let Some(resumption) = found else { continue };
+        if !resumption.plan().replace && find_record(client, name).await?.is_some() {
+            return Err(Error::new(
+                Kind::Condition,
+                format!("{name} exists, and this upload was not meant to replace it"),
+            ));
+        }
+        client.check_free(name).await?;
+        return Box::pin(resumption.complete(progress)).await.map_err(convert);
+    }
+    let why = "its unfinished upload has other content than this file, or was not begun in the web UI";
+    Err(Error::new(Kind::Failed, format!("{name}: {why}")))
 }
 
 async fn list_readable(client: &Client, scope: &str, limit: usize) -> Result<Vec<Upload>, Error> {

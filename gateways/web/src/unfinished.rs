@@ -1,7 +1,8 @@
 //! `/api/unfinished`: lists and discards unfinished uploads.
 
 use gossamer_actions::unfinished::{self, Upload};
-use gossamer_client::{Client, parts};
+use gossamer_client::Client;
+use gossamer_client::parts::{self, Plan};
 use gossamer_proto::name::internal;
 use gossamer_proto::serving::sent::Sent;
 use gossamer_proto::transport::channel::Body;
@@ -14,7 +15,6 @@ use crate::confirmation::Confirmation;
 use crate::page::Page;
 use crate::refusal::Refusal;
 use crate::route::{Call, nothing_here};
-use crate::uploads::Plan;
 
 /// Maximum number of uploads in an answer. The next ones follow when these are discarded.
 const MAX_LISTED: usize = 200;

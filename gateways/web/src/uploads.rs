@@ -5,18 +5,15 @@
 //! # Invariants
 //! - A request that completes an upload with a digest stores exactly the parts that its sender means, whoever else has sent some (ADR 158).
 
-use std::cmp::Reverse;
-
 use gossamer_actions::unfinished;
-use gossamer_client::parts::{self, StoredSource, Tree};
+use gossamer_client::parts::{self, Plan, StoredSource, Tree, etag};
 use gossamer_client::quota::Quotas;
 use gossamer_client::{Client, Condition, DeleteError, Hash, Object, ObjectOptions};
-use gossamer_proto::limits::{CHUNK_BYTES, FILE_BYTES, LIST_PAGE};
+use gossamer_proto::limits::{FILE_BYTES, LIST_PAGE};
 use gossamer_proto::name::{self, internal};
 use gossamer_proto::serving::sent::Sent;
 use gossamer_proto::transport::channel::Body;
-use gossamer_proto::v1::{self, Property};
-use gossamer_proto::{hex, unhex};
+use gossamer_proto::{hex, unhex, v1};
 use hyper::{Response, StatusCode};
 use serde::{Deserialize, Serialize};
 
@@ -26,15 +23,6 @@ use crate::files::put::{Stored, attributes};
 use crate::page::Page;
 use crate::refusal::{Refusal, RefusalKind};
 use crate::route::{Call, nothing_here};
-
-/// Smallest part, in bytes. A connection that breaks loses at most the parts that are in transit.
-const MIN_PART_BYTES: u64 = 16 << 20;
-/// Maximum number of parts of an upload.
-const MAX_PARTS: u64 = 10_000;
-/// The name of the property in which the record of an upload stores its [`Plan`].
-const PLAN_PROPERTY: &str = "x-gossamer-upload";
-/// Maximum number of uploads of one name among which one to resume is looked for.
-const MAX_CANDIDATES: usize = 32;
 
 /// The request that begins an upload.
 #[derive(Deserialize)]
@@ -51,15 +39,6 @@ struct BeginOrResume {
     /// Asks for an unfinished upload of the same name and size, if there is one. The browser then has to compare its parts with the file.
     #[serde(default)]
     resume: bool,
-}
-
-/// The properties of the file, as they were given when the upload began.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct Plan {
-    pub(crate) size: u64,
-    pub(crate) modified_ms: Option<u64>,
-    #[serde(default)]
-    replace: bool,
 }
 
 #[derive(Serialize)]
@@ -103,35 +82,6 @@ pub(crate) struct Upload<'a> {
     name: &'a str,
     id: &'a str,
     pub(crate) plan: Plan,
-}
-
-impl Plan {
-    /// `None` if this is the record of an S3 client's upload.
-    pub(crate) fn of_record(record: &Object) -> Option<Plan> {
-        let property = record.given.headers.iter().find(|header| header.name == PLAN_PROPERTY)?;
-        serde_json::from_str(&property.value).ok()
-    }
-
-    /// The length of all parts but the last: a whole number of chunks, so that parts are joined without being read.
-    pub(crate) fn part_bytes(self) -> u64 {
-        self.size.div_ceil(MAX_PARTS).next_multiple_of(CHUNK_BYTES as u64).max(MIN_PART_BYTES)
-    }
-
-    /// How many parts there are. An empty file has one, too.
-    fn count(self) -> u64 {
-        self.size.div_ceil(self.part_bytes()).max(1)
-    }
-
-    /// How long a part is; `None` if there is none with this number.
-    fn length(self, number: u32) -> Option<u64> {
-        let before = u64::from(number.checked_sub(1)?);
-        (before < self.count()).then(|| (self.size - before * self.part_bytes()).min(self.part_bytes()))
-    }
-}
-
-/// The ETag that marks an object as the result of this upload. S3 clients read it as the ETag of an object in parts.
-pub(crate) fn etag(id: &str, parts: u64) -> String {
-    format!("{id}-{parts}")
 }
 
 impl Page {
@@ -205,9 +155,7 @@ impl<'a> Upload<'a> {
         id: &str,
         plan: Plan,
     ) -> Result<(), Refusal> {
-        let value = serde_json::to_string(&plan).map_err(|error| Refusal::invalid(error.to_string()))?;
-        let headers = vec![Property { name: PLAN_PROPERTY.to_owned(), value }];
-        let given = v1::Object { headers, ..v1::Object::default() };
+        let given = plan.to_metadata();
         let nothing = StoredSource::new(client, Vec::new(), &given, page.room(call.source()).await?);
         client.put_object(&internal::upload(name, id), nothing, ObjectOptions::default()).await?;
         Ok(())
@@ -321,9 +269,7 @@ impl<'a> Upload<'a> {
 
 /// Returns the id of the upload of this name and size that was last active.
 async fn find_resumable(client: &Client, name: &str, plan: Plan) -> Result<Option<String>, Refusal> {
-    let mut candidates = unfinished::list(client, name, MAX_CANDIDATES).await?;
-    candidates.sort_by_key(|candidate| Reverse(candidate.modified_ms));
-    for candidate in candidates {
+    for candidate in unfinished::list_candidates(client, name).await? {
         let begun = Upload::find(client.clone(), name, &candidate.id).await?.map(|upload| upload.plan);
         // Another file may be there by now, so one that replaces is resumed only if the user has chosen that again.
         if begun.is_some_and(|begun| begun.size == plan.size && begun.replace == plan.replace) {
@@ -348,23 +294,4 @@ async fn earlier_completion(
 
 fn ended() -> Refusal {
     Refusal::missing("this upload was completed or aborted, or never begun")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Even the largest file needs no more parts than allowed. All parts but the last are whole chunks, and their lengths add up to the
-    /// file's.
-    #[test]
-    fn lengths_of_parts() {
-        for size in [0, 1, MIN_PART_BYTES, MIN_PART_BYTES + 1, 5 << 30, 160 << 30, 3 << 40, FILE_BYTES] {
-            let plan = Plan { size, modified_ms: None, replace: false };
-            let lengths: Vec<u64> = (1..).map_while(|number| plan.length(number)).collect();
-            assert_eq!((lengths.len() as u64, lengths.iter().sum()), (plan.count(), size));
-            assert!(
-                lengths.len() as u64 <= MAX_PARTS && plan.part_bytes().is_multiple_of(CHUNK_BYTES as u64)
-            );
-        }
-    }
 }

@@ -255,7 +255,7 @@ fn condition(put: &Put) -> Option<Condition> {
     }
 }
 
-fn show_stored(common: &Common, stored: gossamer_client::Stored) -> Result<(), Failure> {
+pub(super) fn show_stored(common: &Common, stored: gossamer_client::Stored) -> Result<(), Failure> {
     if common.json {
         return show::json(&Stored {
             name: stored.name,

@@ -26,7 +26,7 @@ use crate::html;
 use crate::page::Page;
 use crate::refusal::{Refusal, RefusalKind};
 use crate::route::Call;
-use crate::uploads::{Begin, Upload, etag};
+use crate::uploads::{Begin, Upload};
 
 /// Longest name of a file in bytes. Linux and Windows store no longer ones.
 const MAX_NAME_BYTES: usize = 255;
@@ -159,7 +159,7 @@ impl<'a> Inbox<'a> {
     ) -> Result<Response<Body>, Refusal> {
         let (member, found) = (self.page.clients.member(), upload.look_up_parts().await?);
         // By this ETag, apply knows which upload the file takes the place of.
-        let given = v1::Object { etag: etag(id, found.len() as u64), ..v1::Object::default() };
+        let given = v1::Object { etag: parts::etag(id, found.len() as u64), ..v1::Object::default() };
         let mut others = OtherNames::new(&wanted);
         let mut name =
             if is_taken(member, &wanted).await? { others.find_next(member).await? } else { wanted };

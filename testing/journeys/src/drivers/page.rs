@@ -61,7 +61,7 @@ impl Page {
     /// Returns the snapshot that leads back.
     pub(crate) fn roll_back(&self, folder: &str, to: Moment) -> Result<Since> {
         let at = json!([to.index, to.unix_ms, to.snapshot]).to_string();
-        let answer = self.post("/api/rollback", &json!({ "folder": folder, "at": at }))?;
+        let answer = self.post("/api/rollback", &json!({ "folder": folder, "at": at, "confirmed": true }))?;
         let done: Value = serde_json::from_slice(answer.body())?;
         Ok(Since::Snapshot(done["snapshot"].as_str().context("no snapshot")?.to_owned()))
     }
