@@ -3,15 +3,15 @@
 use std::sync::Arc;
 
 use gossamer_client::Bytes;
-use gossamer_client::mount::{Cursor, Device, Edit, Entry, File, Marks, Metadata, Replace, Reserving};
+use gossamer_client::mount::{Device, Edit, Entry, File, Marks, Metadata, Replace, Reserving};
 use gossamer_proto::v1::SaveState;
 use rustix::fs::{FileType, Mode};
 use rustix::io::{Errno, Result};
 use tokio::sync::OwnedRwLockReadGuard;
 use tokio::time::Instant;
 
-use super::find::{Detail, Freshness};
-use super::hard_links::{Aliases, find_aliased};
+use super::displace::Displacement;
+use super::rename::Rename;
 use super::versions::Versions;
 use super::{path, snapshots};
 use crate::Owner;
@@ -21,7 +21,7 @@ use crate::content::reserve::Reserver;
 use crate::drops::names::DropNames;
 use crate::node::{NodeId, Place, now};
 use crate::refusal::refuse;
-use crate::state::{FileSystem, State, Turn};
+use crate::state::{FileSystem, State};
 
 /// New files of an exclusive mount that may wait for their commit.
 const MAX_DELAYED_FILES: usize = 512;
@@ -202,17 +202,20 @@ impl FileSystem {
         }
         let removing = self.detach(async move |fs| {
             let id = fs.node_at(&name).await?;
-            let _turns = fs.turns([id, None]).await;
-            if id.is_some_and(|id| fs.with_node(id, |node| matches!(node.place, Place::Delayed)) == Ok(true))
+            let _turn = match id {
+                Some(id) => fs.turn(id).await.ok(),
+                None => None,
+            };
+            if let Some(id) = id
+                && fs.with_node(id, |node| matches!(node.place, Place::Delayed)) == Ok(true)
             {
-                return fs.displace(Ok(0), id, None);
+                return Displacement::of_delayed(&fs, id).finish(Ok(()));
             }
-            let id = fs.unless_linked(id).await?;
-            let kept = fs.keep_if_open(evictions, id).await?;
+            let displacement = Displacement::prepare(&fs, evictions, id).await?;
             let _paths = fs.paths.read().await;
             let full = &fs.full(&name, kind)?;
             let removed = fs.send(evictions, full, |session| async move { session.remove(full).await }).await;
-            fs.displace(removed, id, kept)?;
+            displacement.finish(removed)?;
             fs.learn(full, &[name.parent]).await;
             Ok(())
         });
@@ -225,48 +228,9 @@ impl FileSystem {
             return self.detach(async move |fs| DropNames(&fs).rename(&from, &to).await).result().await;
         }
         self.settle().await?;
-        let moving = self.detach(async move |fs| {
-            fs.in_folder(to.parent, || fs.move_node(evictions, &from, &to, replace)).await
-        });
+        let rename = Rename { from, to, replace, evictions };
+        let moving = self.detach(async move |fs| fs.in_folder(rename.to.parent, || rename.run(&fs)).await);
         moving.result().await
-    }
-
-    async fn move_node(
-        self: &Arc<Self>,
-        evictions: u64,
-        from: &Name,
-        to: &Name,
-        replace: Replace,
-    ) -> Result<()> {
-        let id = self.node_named(from).await?.ok_or(Errno::STALE)?;
-        if self.node_named(to).await? == Some(id) {
-            // As POSIX demands, both names of one file stay.
-            return if replace == Replace::Never { Err(Errno::EXIST) } else { Ok(()) };
-        }
-        let replaced = self.node_at(to).await?;
-        // A file must not replace another one before it has its content.
-        self.commit(id).await?;
-        let kind = self.with_node(id, |node| FileType::from_raw_mode(node.entry.metadata.mode))?;
-        let _turns = self.turns([Some(id), replaced]).await;
-        let replaced = self.unless_linked(replaced).await?;
-        let kept = self.keep_if_open(evictions, replaced).await?;
-        let _paths = match kind {
-            FileType::Directory => (None, Some(self.paths.write().await)),
-            _ => (Some(self.paths.read().await), None),
-        };
-        let (old, new) = (&self.full(from, kind)?, &self.full(to, kind)?);
-        let renamed =
-            self.send(evictions, old, |session| async move { session.rename(old, new, replace).await }).await;
-        self.displace(renamed, replaced, kept)?;
-        let (version, cursor) = (renamed?, self.state().cache.cursor());
-        if let Some(now) = cursor.filter(|_| kind.is_dir()) {
-            // The target was empty before the move, and the feed has all that came into it.
-            self.state().cache.add_listing(Cursor { index: version - 1, ..now }, path::of(new), &[]);
-        }
-        // The cache has to know the new path before a node has it.
-        self.learn(old, &[from.parent, to.parent]).await;
-        self.state().rename(id, path::of(old), path::of(new), version);
-        Ok(())
     }
 
     pub(super) fn admit_name(&self, name: &Name) -> Result<u64> {
@@ -290,83 +254,10 @@ impl FileSystem {
         self.child(name.parent, &name.part)
     }
 
-    async fn node_at(&self, name: &Name) -> Result<Option<NodeId>> {
+    pub(super) async fn node_at(&self, name: &Name) -> Result<Option<NodeId>> {
         let _paths = self.paths.read().await;
         let path = self.child(name.parent, &name.part)?;
         Ok(self.state().by_path.get(&path).copied())
-    }
-
-    /// The node whose path or alias this is.
-    async fn node_named(&self, name: &Name) -> Result<Option<NodeId>> {
-        let _paths = self.paths.read().await;
-        let path = self.child(name.parent, &name.part)?;
-        let state = self.state();
-        Ok(find_aliased(&state, &path).or_else(|| state.by_path.get(&path).copied()))
-    }
-
-    /// Returns a node that is about to lose its path, unless it lives on under another name.
-    async fn unless_linked(&self, id: Option<NodeId>) -> Result<Option<NodeId>> {
-        let Some(id) = id else { return Ok(None) };
-        Ok((!Box::pin(Aliases { fs: self, id }.leave_path()).await?).then_some(id))
-    }
-
-    async fn turns(&self, ids: [Option<NodeId>; 2]) -> Vec<Turn> {
-        let (ids, mut turns) =
-            (ids.into_iter().flatten().collect::<std::collections::BTreeSet<_>>(), Vec::new());
-        for id in ids {
-            turns.extend(self.turn(id).await);
-        }
-        turns
-    }
-
-    /// Copies the record of an open file to an internal name, before it loses its own.
-    async fn keep_if_open(&self, evictions: u64, id: Option<NodeId>) -> Result<Option<File>> {
-        let Some(id) = id.filter(|id| self.with_node(*id, |node| node.handles > 0) == Ok(true)) else {
-            return Ok(None);
-        };
-        let kept = async {
-            let paths = self.paths.read().await;
-            let file =
-                &self.refresh_in(&paths, id, Freshness::Current, Detail::File).await?.ok_or(Errno::STALE)?;
-            self.send(evictions, &file.entry().name, |session| async move { session.keep(file).await }).await
-        };
-        match kept.await {
-            // Another client was quicker, or removing is the way to get room.
-            Err(Errno::STALE | Errno::NOENT | Errno::NOSPC) => Ok(None),
-            kept => kept.map(Some),
-        }
-    }
-
-    /// Notes that a change has taken the name of a node, if it has succeeded.
-    fn displace(
-        self: &Arc<Self>,
-        changed: Result<u64>,
-        id: Option<NodeId>,
-        mut kept: Option<File>,
-    ) -> Result<()> {
-        let mut state = self.state();
-        if let Some(id) = id.filter(|_| changed.is_ok())
-            && let Ok(node) = state.node(id)
-        {
-            let needed = kept.take_if(|_| node.handles > 0);
-            node.place = if needed.is_some() { Place::Kept } else { Place::Removed };
-            match needed {
-                Some(file) => {
-                    // The name may have got a newer version since the copy was made, when its folder was renamed.
-                    node.entry.version = 0;
-                    state.adopt(id, &file);
-                }
-                None if node.handles == 0 => drop(state.take_draft(id)),
-                None => {}
-            }
-            state.unname(id);
-            state.patched.remove(&id);
-            state.tidy(id);
-        }
-        if let Some(unused) = kept {
-            self.discard(unused);
-        }
-        changed.map(drop)
     }
 
     /// Removes an internal copy. If that fails, it goes with the session.
@@ -390,19 +281,5 @@ impl State {
         if let Some(node) = self.nodes.get_mut(&folder).filter(|node| self.times.are_guessed(&node.path)) {
             node.touched = Some(now());
         }
-    }
-
-    fn rename(&mut self, id: NodeId, from: &str, to: &str, version: u64) {
-        let prefix = path::folder(from);
-        let below = self.by_path.range(prefix.clone()..);
-        let moved: Vec<_> = below
-            .map_while(|(path, id)| Some((*id, format!("{to}/{}", path.strip_prefix(&prefix)?))))
-            .collect();
-        self.name(id, to, version);
-        if let Some(node) = self.nodes.get_mut(&id).filter(|node| node.path == to) {
-            // The kernel knows of this rename.
-            node.moved = None;
-        }
-        moved.iter().for_each(|(id, path)| self.name(*id, path, version));
     }
 }

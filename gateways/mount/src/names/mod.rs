@@ -2,11 +2,12 @@
 //! nodes. [`snapshots`] has those of the past, [`versions`] the same for Samba, and [`spelling`] escapes those that the store forbids.
 //! [`times`] chooses the time of a folder, and [`top`] has the metadata of buckets. [`moved`] follows large folders.
 //! [`hard_links`] gives a file several names, and the [`link_table`] knows them. [`covered`] shows names whose place is taken.
-//! [`key_watch`] drops the cache when rights change.
+//! [`key_watch`] drops the cache when rights change. [`rename`] moves nodes, and [`displace`] handles the one that loses its name.
 
 pub(crate) mod cache;
 pub(crate) mod change;
 mod covered;
+mod displace;
 pub(crate) mod find;
 pub(crate) mod hard_links;
 mod identity;
@@ -15,6 +16,7 @@ mod link_table;
 pub(crate) mod list;
 mod moved;
 pub(crate) mod path;
+mod rename;
 mod snapshots;
 pub mod spelling;
 pub(crate) mod times;
