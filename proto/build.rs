@@ -34,6 +34,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     builder = builder.boxed(".gossamer.v1.NodeReport.far").boxed(".gossamer.v1.Failure.part");
     builder =
         builder.boxed(".gossamer.v1.ChangeKey.change.users").boxed(".gossamer.v1.Outcome.kind.provider");
+    builder = builder.boxed(".gossamer.v1.Delete.follow_up").boxed(".gossamer.v1.Copy.follow_up");
+    builder = builder.boxed(".gossamer.v1.ChangeMount.follow_up");
+    builder = builder.boxed(".gossamer.v1.Outcome.kind.followed_up");
     // The messages of the crate `records` are used, not generated again.
     for file in descriptors.file.iter().filter(|file| {
         [

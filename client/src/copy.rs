@@ -117,6 +117,7 @@ impl Client {
             condition,
             remove,
             from_version: version.unwrap_or(0),
+            follow_up: None,
         };
         match self.ask_for::<Written>(task::Kind::Copy(copy), &mut budget).await {
             Ok(written) => Ok(written.version),

@@ -64,8 +64,10 @@ impl Client {
         kind: mount_change::Kind,
     ) -> Result<u64, MountError> {
         let change = Some(v1::MountChange { kind: Some(kind) });
-        self.change_as(session, |operation| task::Kind::ChangeMount(v1::ChangeMount { operation, change }))
-            .await
+        self.change_as(session, |operation| {
+            task::Kind::ChangeMount(v1::ChangeMount { operation, change, follow_up: None })
+        })
+        .await
     }
 
     /// Makes a change that is fenced by `session`. Returns the version that was written or removed, or 0.
@@ -74,16 +76,31 @@ impl Client {
         session: Option<SessionId>,
         task: impl FnOnce(Option<v1::Operation>) -> task::Kind + Send + 'a,
     ) -> BoxFuture<'a, Result<u64, MountError>> {
+        let asking = self.ask_as(session, task);
+        Box::pin(async move { read_version(&asking.await?) })
+    }
+
+    /// The same, and returns the whole outcome.
+    pub(super) fn ask_as<'a>(
+        &'a self,
+        session: Option<SessionId>,
+        task: impl FnOnce(Option<v1::Operation>) -> task::Kind + Send + 'a,
+    ) -> BoxFuture<'a, Result<outcome::Kind, MountError>> {
         Box::pin(async move {
             let mut budget = self.mount_budget();
             let operation =
                 v1::Operation { mount: session.map_or(0, |id| id.0), ..self.operation(&mut budget).await? };
-            match self.ask(task(Some(operation)), &mut budget).await?.kind {
-                outcome::Kind::Written(v1::Written { version, .. })
-                | outcome::Kind::Deleted(v1::Deleted { version, .. }) => Ok(version),
-                outcome::Kind::Configured(_) => Ok(0),
-                _ => Err(MountError::nonsense("it was not changed and did not fail")),
-            }
+            Ok(self.ask(task(Some(operation)), &mut budget).await?.kind)
         })
+    }
+}
+
+/// Returns the version that a change has written or removed, or 0.
+pub(super) fn read_version(outcome: &outcome::Kind) -> Result<u64, MountError> {
+    match outcome {
+        outcome::Kind::Written(v1::Written { version, .. })
+        | outcome::Kind::Deleted(v1::Deleted { version, .. }) => Ok(*version),
+        outcome::Kind::Configured(_) => Ok(0),
+        _ => Err(MountError::nonsense("it was not changed and did not fail")),
     }
 }

@@ -4,7 +4,7 @@ use gossamer_proto::hard_link::LinkId;
 use gossamer_proto::name;
 use gossamer_proto::v1::{self, mount_change::Kind, task};
 
-use super::{Inode, MountError, Session};
+use super::{Inode, MountError, NameChanger, Session};
 use crate::Client;
 
 /// What an answer says about a file with hard links.
@@ -44,8 +44,7 @@ pub struct HardLinks<'a>(pub &'a Client);
 impl HardLinks<'_> {
     /// Gives the file `from` a further name for a mount, if it has this inode. [`MountError::TooLarge`] means that it has too many.
     pub async fn add_in(session: &Session, from: &str, inode: Inode, to: &str) -> Result<u64, MountError> {
-        let link = v1::HardLink { from: from.to_owned(), inode: inode.0, to: to.to_owned(), replaces: 0 };
-        session.change(Kind::HardLink(link)).await.map_err(MountError::of_new_name)
+        Ok(NameChanger { session, since: None }.link(from, inode, to).await?.version)
     }
 
     /// Gives a file a further name, outside any mount.

@@ -5,6 +5,7 @@
 //! # Layout
 //! - [`Volume`]: looks up and lists names; [`File`]: one version; `read`: its content, through the `cache` of chunks and `overlays`
 //! - [`Session`]: changes `names`, and has [`Lease`]s, which `renewal`s keep; `locks`: asks about those of other mounts
+//! - [`NameChanger`]: removes, renames and links names, and gets the feed with the answer
 //! - [`Edit`]: a change of a file, which `write` sends whole or as patches, or for which it will `revise` some chunks; [`Staged`]: chunks
 //!   that are sent ahead; `tree`: keeps the BLAKE3 of the whole true; `marks`: where a save ends
 //! - `patch`: makes a patch, from which it will `trim` unchanged bytes, and for which it hashes only some `pieces` of a chunk
@@ -35,6 +36,7 @@ mod hard_links;
 mod holes;
 mod locks;
 mod marks;
+mod name_changer;
 mod names;
 mod overlays;
 mod patch;
@@ -65,13 +67,14 @@ pub use gossamer_proto::mount::XATTR_BYTES;
 pub use hard_links::{HardLinks, LinkNote};
 pub use holes::Holes;
 pub use marks::Marks;
+pub use name_changer::{ChangedName, NameChanger};
 pub use names::Replace;
 pub use reservation::Reserving;
 pub use rollback::RollbackLease;
 pub(crate) use session::fit_label;
 pub use session::{Lease, Session, SessionId};
 pub use stage::Staged;
-pub use volume::{Change, Cursor, Feed, Space, Volume};
+pub use volume::{Change, Cursor, Feed, Lookup, Space, Volume};
 pub use writable::Writable;
 pub use write_only::WriteOnly;
 

@@ -2,14 +2,12 @@
 
 use bytes::Bytes;
 use gossamer_proto::history::bucket_of;
-use gossamer_proto::mount;
 use gossamer_proto::name::{self, internal};
-use gossamer_proto::v1::{self, mount_change::Kind, task};
+use gossamer_proto::v1::{self, mount_change::Kind};
 
 use super::file::encode_access_time;
-use super::{Edit, File, MountError, Session};
+use super::{Edit, File, MountError, NameChanger, Session};
 use crate::Condition;
-use crate::bucket_safeguards::Safeguards;
 use crate::folders::is_bucket;
 
 /// Whether a rename may take the place of a file or an empty folder.
@@ -49,42 +47,13 @@ impl Session {
 
     /// Removes a file, an empty folder or an empty bucket, and returns its last version. The folder in which it was stays.
     pub async fn remove(&self, name: &str) -> Result<u64, MountError> {
-        if is_bucket(name) {
-            return self.delete(internal::settings(bucket_of(name))).await;
-        }
-        name::check_record(name)?;
-        if self.volume.folder().is_empty() && mount::parent(name).is_none() && !internal::is_internal(name) {
-            Box::pin(self.keep_bucket(name)).await?;
-        }
-        self.delete(name.to_owned()).await
+        Ok(NameChanger { session: self, since: None }.remove(name).await?.version)
     }
 
     /// Renames a file, or a folder with all that is in it, and returns the new version. A large folder moves in several
     /// steps, which the cluster finishes even without this client. The version is then that of the last step.
     pub async fn rename(&self, from: &str, to: &str, replace: Replace) -> Result<u64, MountError> {
-        if bucket_of(from) != bucket_of(to) {
-            // Programs answer `CannotMove` by copying.
-            return Err(
-                match Box::pin(Safeguards::find_left_behind(&self.volume.client, from, to)).await? {
-                    Some(safeguards) => MountError::Denied(safeguards.explain_refusal()),
-                    None => MountError::CannotMove,
-                },
-            );
-        }
-        name::check_copy(from, to)?;
-        let (from, to, if_absent) = (from.to_owned(), to.to_owned(), replace == Replace::Never);
-        if name::is_folder(&from) {
-            return self
-                .change(Kind::MoveFolder(v1::MoveFolder { from, to, if_absent, may_take_steps: true }))
-                .await;
-        }
-        let condition = if_absent.then(|| Condition::IfAbsent.into());
-        let task = |operation| {
-            task::Kind::Copy(v1::Copy { operation, from, to, condition, remove: true, from_version: 0 })
-        };
-        self.noting_end(
-            self.volume.client.change_as(Some(self.id()), task).await.map_err(MountError::of_new_name),
-        )
+        Ok(NameChanger { session: self, since: None }.rename(from, to, replace).await?.version)
     }
 
     /// Copies the latest version of an open file that is about to lose its name. The copy has the same inode, and is hidden. It lasts until
@@ -124,17 +93,12 @@ impl Session {
         File::new(name, set.to_record(version))
     }
 
-    async fn delete(&self, name: String) -> Result<u64, MountError> {
-        let task = |operation| task::Kind::Delete(v1::Delete { operation, name, ..Default::default() });
-        self.noting_end(self.volume.client.change_as(Some(self.id()), task).await)
-    }
-
     async fn has_bucket(&self, name: &str) -> Result<bool, MountError> {
         Ok(self.volume.lookup(bucket_of(name), None).await?.0.is_some())
     }
 
     /// Keeps the bucket of a name from vanishing with its last file, if the key owns it.
-    async fn keep_bucket(&self, name: &str) -> Result<(), MountError> {
+    pub(super) async fn keep_bucket(&self, name: &str) -> Result<(), MountError> {
         let kept = match self.volume.record(&internal::settings(bucket_of(name))).await {
             Ok(None) => self.store_bucket(name).await,
             found => found.map(drop),

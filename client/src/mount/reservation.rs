@@ -33,7 +33,7 @@ impl Reserving<'_> {
         let mut budget = client.mount_budget();
         let operation = Some(v1::Operation { mount: self.0.id().0, ..client.operation(&mut budget).await? });
         let change = Some(v1::MountChange { kind: Some(Kind::Reserve(reserve)) });
-        let task = task::Kind::ChangeMount(v1::ChangeMount { operation, change });
+        let task = task::Kind::ChangeMount(v1::ChangeMount { operation, change, follow_up: None });
         Ok(client.ask_for(task, &mut budget).await?)
     }
 }

@@ -23,6 +23,12 @@ pub struct Cursor {
     pub index: u64,
 }
 
+impl Cursor {
+    pub(super) fn encode(self) -> v1::FeedPosition {
+        v1::FeedPosition { epoch: self.epoch, index: self.index }
+    }
+}
+
 /// A change of a name. A rename is a write with the same inode, followed by a removal.
 #[derive(Clone, Debug)]
 pub enum Change {
@@ -46,6 +52,17 @@ pub struct Feed {
     pub changes: Option<Vec<Change>>,
     /// The parts of the folder that are mounted exclusively now.
     pub exclusive_folders: Vec<String>,
+}
+
+/// The answer to a lookup.
+#[derive(Debug)]
+pub struct Lookup {
+    /// The folder or file with the name. It is at least as new as the cursor of the feed.
+    pub file: Option<File>,
+    /// What has changed since the cursor of the request.
+    pub feed: Feed,
+    /// What the answer says about hard links.
+    pub links: Vec<LinkNote>,
 }
 
 /// The room for files.
@@ -151,23 +168,24 @@ impl Volume {
         name: &str,
         since: Option<Cursor>,
     ) -> Result<(Option<File>, Feed), MountError> {
-        self.lookup_with_links(name, since).await.map(|(file, feed, _)| (file, feed))
+        self.lookup_with_links(name, since).await.map(|lookup| (lookup.file, lookup.feed))
     }
 
     /// As [`Volume::lookup`], and returns what the answer says about hard links.
-    pub async fn lookup_with_links(
-        &self,
-        name: &str,
-        since: Option<Cursor>,
-    ) -> Result<(Option<File>, Feed, Vec<LinkNote>), MountError> {
+    pub async fn lookup_with_links(&self, name: &str, since: Option<Cursor>) -> Result<Lookup, MountError> {
         name::check_prefix(name)?;
         if self.snapshot.is_some() {
             let file = Box::pin(self.lookup_past(name)).await?;
             file.iter().for_each(|file| self.extras.note_file(file));
-            return Ok((file, feed(v1::LookedUp::default()), Vec::new()));
+            return Ok(Lookup { file, feed: feed(v1::LookedUp::default()), links: Vec::new() });
         }
-        let since = since.map(|Cursor { epoch, index }| v1::FeedPosition { epoch, index });
-        let mut found = self.ask(v1::LookUp { name: name.to_owned(), since, ..Default::default() }).await?;
+        let since = since.map(Cursor::encode);
+        let found = self.ask(v1::LookUp { name: name.to_owned(), since, ..Default::default() }).await?;
+        self.read_lookup(name, *found)
+    }
+
+    /// Decodes the answer for a name, and keeps what it says beyond that.
+    pub(super) fn read_lookup(&self, name: &str, mut found: v1::LookedUp) -> Result<Lookup, MountError> {
         if !found.data.is_empty() {
             self.cache.insert(Hash::of(&found.data), &found.data);
         }
@@ -180,7 +198,7 @@ impl Volume {
         };
         file.iter().for_each(|file| self.extras.note_file(file));
         found.changes.iter().for_each(|change| self.extras.note_change(change));
-        Ok((file, feed(*found), links))
+        Ok(Lookup { file, feed: feed(found), links })
     }
 
     /// Returns only the feed.

@@ -66,7 +66,7 @@ use crate::report::Reporter;
 use crate::steal::Claim;
 use crate::storage::catalogue::{Applied, Catalogue};
 use crate::storage::extents::Chunks;
-use crate::write;
+use crate::{read, write};
 use mounts::Renewals;
 use stuck_uploads::StuckUploads;
 use subscriptions::ProgressTable;
@@ -76,6 +76,8 @@ pub(crate) struct Lead {
     node: Arc<NodeContext>,
     /// Changes of files.
     write: write::Handle,
+    /// The lookups that follow the changes of mounts.
+    reads: Arc<read::Server>,
     /// Other clusters.
     neighbours: Neighbours,
     /// Has this node's own report.
@@ -112,6 +114,7 @@ impl Lead {
             provider_senders: provider::Senders::new(&node),
             planner: Mutex::default(),
             admitting: RwLock::default(),
+            reads: Arc::new(read::Server::new(node.clone(), neighbours.clone(), reporter.clone())),
             node,
             write,
             neighbours,

@@ -12,6 +12,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::membership::remove;
+use super::mounts::follow_up;
 use super::{
     Lead, admit, alerts, authorities, backup, configure, history, keys, level, mounts, placement, provider,
     put_many, queue_servers, shares, subscriptions, token, transaction,
@@ -37,7 +38,10 @@ pub(super) async fn run(lead: Arc<Lead>, mut claims: mpsc::Receiver<Claim>, shut
         };
         let lead = lead.clone();
         working.spawn(claim.trace.scope(async move {
-            let answer = perform(&lead, &claim).await;
+            let mut answer = perform(&lead, &claim).await;
+            if let Some(question) = follow_up::find_question(&claim.task) {
+                answer = Box::pin(follow_up::add_to(&lead, answer, question, claim.by)).await;
+            }
             claim.trace = Trace::current();
             let tasks = match &answer {
                 Answer::Done(outcome::Kind::PutOutcomes(many)) => many.outcomes.len(),

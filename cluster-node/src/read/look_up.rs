@@ -22,6 +22,11 @@ const MAX_SEARCHED_BYTES: usize = 16 << 20;
 const MAX_WRITABLE_SCOPES: usize = 1024;
 
 impl Server {
+    /// Checks the rights, and looks up. The caller has applied everything that was acknowledged before the request. Blocks.
+    pub(crate) fn judge_and_look_up(&self, by: u64, task: v1::LookUp) -> Answer {
+        self.judge(by, &v1::task::Kind::LookUp(task)).answer
+    }
+
     /// The caller has passed a read barrier. Blocks.
     pub(super) fn look_up(&self, by: u64, task: &v1::LookUp) -> Answer {
         if let Err(error) = name::check_prefix(&task.name).and_then(|()| name::check_prefix(&task.folder)) {

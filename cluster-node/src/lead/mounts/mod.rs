@@ -1,12 +1,13 @@
 //! Renews mount sessions, and ends those that are silent (ADR 74). [`renewals`] has the times, and [`questions`] asks mounts about their locks.
 //! [`reservations`] looks after the room that they have reserved.
-//! [`applications`] watches the programs of exclusive mounts, and [`handover`] moves them.
+//! [`applications`] watches the programs of exclusive mounts, and [`handover`] moves them. [`follow_up`] adds a lookup to a change.
 //!
 //! # Invariant
 //! No leader ends a session for its silence within [`MAX_SILENCE`] after a renewal that was confirmed. Fencing does not depend on that: apply
 //! refuses the commands of an ended session, whenever it has ended.
 
 mod applications;
+pub(super) mod follow_up;
 mod handover;
 mod questions;
 mod renewals;

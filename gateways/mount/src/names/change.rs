@@ -11,6 +11,7 @@ use tokio::sync::OwnedRwLockReadGuard;
 use tokio::time::Instant;
 
 use super::displace::Displacement;
+use super::follow_up::FollowUp;
 use super::rename::Rename;
 use super::versions::Versions;
 use super::{path, snapshots};
@@ -214,9 +215,14 @@ impl FileSystem {
             let displacement = Displacement::prepare(&fs, evictions, id).await?;
             let _paths = fs.paths.read().await;
             let full = &fs.full(&name, kind)?;
-            let removed = fs.send(evictions, full, |session| async move { session.remove(full).await }).await;
-            displacement.finish(removed)?;
-            fs.learn(full, &[name.parent]).await;
+            let follow_up = FollowUp::begin(&fs);
+            let removed =
+                fs.send(evictions, full, |session| async move {
+                    follow_up.attach_to(&session).remove(full).await
+                })
+                .await;
+            let removed = displacement.finish(removed)?;
+            follow_up.learn(full, removed.lookup, &[name.parent]).await;
             Ok(())
         });
         removing.result().await
@@ -264,20 +270,10 @@ impl FileSystem {
     pub(crate) fn discard(self: &Arc<Self>, kept: File) {
         self.detach(async move |fs| Ok(Box::pin(fs.session().await?.remove(&kept.entry().name)).await));
     }
-
-    /// Brings a change of this mount into the cache. The feed alone would not say that a folder is gone.
-    pub(super) async fn learn(&self, gone: &str, folders: &[NodeId]) {
-        let pulled = self.ask(path::of(gone)).await;
-        let mut state = self.state();
-        if pulled.is_err() {
-            state.cache.clear();
-        }
-        folders.iter().for_each(|id| state.touch(*id));
-    }
 }
 
 impl State {
-    fn touch(&mut self, folder: NodeId) {
+    pub(super) fn touch(&mut self, folder: NodeId) {
         if let Some(node) = self.nodes.get_mut(&folder).filter(|node| self.times.are_guessed(&node.path)) {
             node.touched = Some(now());
         }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use gossamer_client::mount::{File, MetadataCache, MountError};
+use gossamer_client::mount::{File, Lookup, MetadataCache, MountError};
 use rustix::io::{Errno, Result};
 use tokio::time::Instant;
 
@@ -49,7 +49,7 @@ impl FileSystem {
             return Ok(());
         }
         let (since, asked) = (self.state().cache.cursor(), Instant::now());
-        let (_, feed, links) = Box::pin(self.volume.lookup_with_links("", since))
+        let Lookup { feed, links, .. } = Box::pin(self.volume.lookup_with_links("", since))
             .await
             .map_err(errno_of(&self.config.folder))?;
         let mut state = self.state();
@@ -66,7 +66,7 @@ impl FileSystem {
     }
 
     /// The cluster denies all lookups to a key that may read nothing.
-    fn may_look_up(&self) -> bool {
+    pub(super) fn may_look_up(&self) -> bool {
         self.state().rights.reads_in(&self.config.folder)
     }
 
@@ -112,16 +112,23 @@ impl FileSystem {
             return Ok(None);
         }
         let (since, asked) = (self.state().cache.cursor(), Instant::now());
-        let (file, feed, links) =
-            Box::pin(self.volume.lookup_with_links(path, since)).await.map_err(errno_of(path))?;
-        let (mut state, at, known) = (self.state(), feed.cursor, file.map(Known::from));
+        let lookup = Box::pin(self.volume.lookup_with_links(path, since)).await.map_err(errno_of(path))?;
+        Ok(self.note_lookup(path, lookup, asked))
+    }
+
+    /// Takes in the answer for a path, to a request that was sent at `asked`.
+    pub(super) fn note_lookup(&self, path: &str, lookup: Lookup, asked: Instant) -> Option<Known> {
+        let Lookup { file, feed, links } = lookup;
+        let at = feed.cursor;
+        let known = file.map(Known::from);
+        let mut state = self.state();
         state.follow(feed, asked, self.volume.extras());
         LinkNotes(links).apply(&mut state);
         match &known {
             Some(known) => state.cache.add(at, known.clone()),
             None => state.cache.add_absence(at, path),
         }
-        Ok(known)
+        known
     }
 
     /// Looks up a name for a thread. This always asks, because the kernel refuses `mkdir` and `O_EXCL` by the answer.

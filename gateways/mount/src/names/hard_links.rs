@@ -13,6 +13,7 @@ use rustix::io::{Errno, Result};
 
 use super::change::Name;
 use super::find::{Detail, Freshness};
+use super::follow_up::FollowUp;
 use crate::content::attributes::Attributes;
 use crate::error::errno_of;
 use crate::node::NodeId;
@@ -45,6 +46,7 @@ impl Linker<'_> {
         let _turn = fs.turn(id).await?;
         let paths = fs.paths.read().await;
         let name = &fs.full(to, FileType::RegularFile)?;
+        let follow_up = FollowUp::begin(fs);
         let mut added = Err(Errno::NOENT);
         // Another client may just have renamed the file.
         for freshness in [Freshness::Recent, Freshness::Current] {
@@ -57,7 +59,7 @@ impl Linker<'_> {
                 .send(evictions, name, |session| async move {
                     let explain =
                         |why: MountRefusal, errno| Ok(Err(refuse(name, MountRefused::from(why), errno)));
-                    match HardLinks::add_in(&session, from, *inode, name).await {
+                    match follow_up.attach_to(&session).link(from, *inode, name).await {
                         Err(MountError::CannotMove) => explain(MountRefusal::CrossesGrants, Errno::XDEV),
                         Err(MountError::TooLarge) => explain(MountRefusal::TooManyNames, Errno::MLINK),
                         added => added.map(Ok),
@@ -65,12 +67,11 @@ impl Linker<'_> {
                 })
                 .await
                 .and_then(|added| added);
-            if added != Err(Errno::NOENT) {
+            if !matches!(added, Err(Errno::NOENT)) {
                 break;
             }
         }
-        added?;
-        fs.learn(name, &[to.parent]).await;
+        follow_up.learn(name, added?.lookup, &[to.parent]).await;
         // The link exists, whether or not the node learns of it now.
         let _ = fs.refresh_in(&paths, id, Freshness::Recent, Detail::Entry).await;
         Ok(())

@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use gossamer_client::mount::{Cursor, Replace};
+use gossamer_client::mount::{ChangedName, Cursor, Replace};
 use rustix::fs::FileType;
 use rustix::io::{Errno, Result};
 
 use super::change::Name;
 use super::displace::Displacement;
+use super::follow_up::FollowUp;
 use super::hard_links::find_aliased;
 use super::path;
 use crate::node::NodeId;
@@ -44,16 +45,20 @@ impl Rename {
         };
         let old = &fs.full(from, kind)?;
         let new = &fs.full(to, kind)?;
-        let renamed =
-            fs.send(evictions, old, |session| async move { session.rename(old, new, replace).await }).await;
-        let version = displacement.finish(renamed)?;
+        let follow_up = FollowUp::begin(fs);
+        let renamed = fs
+            .send(evictions, old, |session| async move {
+                follow_up.attach_to(&session).rename(old, new, replace).await
+            })
+            .await;
+        let ChangedName { version, lookup } = displacement.finish(renamed)?;
         let cursor = fs.state().cache.cursor();
         if let Some(now) = cursor.filter(|_| kind.is_dir()) {
             // The target was empty before the move, and the feed has all that came into it.
             fs.state().cache.add_listing(Cursor { index: version - 1, ..now }, path::of(new), &[]);
         }
         // The cache has to know the new path before a node has it.
-        fs.learn(old, &[from.parent, to.parent]).await;
+        follow_up.learn(old, lookup, &[from.parent, to.parent]).await;
         move_nodes(&mut fs.state(), id, path::of(old), path::of(new), version);
         Ok(())
     }

@@ -4,7 +4,7 @@
 //! - [`step`]: the calls and their answers; [`dice`]: draws them
 //! - [`model`]: what they have to answer; [`mounts`]: what they do answer
 //! - [`script`]: compares the two, and shrinks a failure; [`kept`]: steps that show a former fault
-//! - [`room`]: mounts that run into a quota
+//! - [`room`]: mounts that run into a quota; [`requests`]: what calls ask of the cluster
 //!
 //! # What it does not guarantee
 //! - Anything about the kernel and its caches, concurrent calls, exclusive mounts, `fcntl` locks, times, or a cluster that fails.
@@ -17,6 +17,7 @@ mod kept;
 mod large_move;
 mod model;
 mod mounts;
+mod requests;
 mod room;
 mod script;
 mod step;
