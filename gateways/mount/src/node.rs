@@ -77,6 +77,8 @@ pub(crate) struct Node {
     pub(crate) entry: Entry,
     /// Set if it has or had hard links. `path` is then any one of its names.
     pub(crate) linked: Option<LinkedFile>,
+    /// The name that this mount has last linked to it. It may be gone.
+    pub(crate) last_link: Option<Box<str>>,
     /// What reads and the draft build on.
     pub(crate) file: Option<File>,
     /// A version, and the number of its chunks that have patches.
@@ -113,6 +115,7 @@ impl Node {
             place,
             entry,
             linked: None,
+            last_link: None,
             file: None,
             patched_chunks: None,
             draft: None,

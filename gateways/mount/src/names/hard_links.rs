@@ -72,6 +72,7 @@ impl Linker<'_> {
             }
         }
         follow_up.learn(name, added?.lookup, &[to.parent]).await;
+        let _ = fs.with_node(id, |node| node.last_link = Some(name.as_str().into()));
         // The link exists, whether or not the node learns of it now.
         let _ = fs.refresh_in(&paths, id, Freshness::Recent, Detail::Entry).await;
         Ok(())
@@ -118,10 +119,32 @@ impl Aliases<'_> {
         let may_have_others = self.fs.with_node(self.id, |node| {
             node.path == former && node.linked.is_some_and(|file| is_open || file.names > 1)
         });
-        if may_have_others == Ok(true) {
+        if may_have_others == Ok(true) && !self.move_to_last_link() {
             self.replace_path(&former).await?;
         }
         Ok(self.fs.with_node(self.id, |node| node.path != former) == Ok(true))
+    }
+
+    /// Makes the name that this mount has last linked the path of a closed file, without asking the cluster, and returns whether it did.
+    /// git and Maildir remove the first name right after the link. If the new one is gone as well, the next use of the node finds another.
+    fn move_to_last_link(&self) -> bool {
+        let mut state = self.fs.state();
+        let Ok(node) = state.node(self.id) else { return false };
+        let is_closed = node.handles == 0 && node.draft.is_none();
+        let Some(name) = node.last_link.take().filter(|name| is_closed && **name != *node.path) else {
+            return false;
+        };
+        if find_aliased(&state, &name) != Some(self.id) {
+            return false;
+        }
+        let Some(version) = state.cache.get(&name).flatten().map(|known| known.entry.version) else {
+            return false;
+        };
+        if let Ok(node) = state.node(self.id) {
+            node.named = 0;
+        }
+        state.name(self.id, &name, version);
+        true
     }
 
     /// Makes an alias the node's path in place of `former`, if there is one. The caller keeps paths stable.

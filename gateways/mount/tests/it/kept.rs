@@ -56,6 +56,20 @@ fn an_append_before_another_change_overwrites_nothing() {
 }
 
 #[test]
+fn a_file_outlives_its_first_name_and_the_last_link() {
+    check_steps(&[
+        (Left, Open(Fd(0), "a", Fail)),
+        (Left, WriteAndSync(Fd(0), End, Data { first: 10, length: 5 })),
+        (Left, Close(Fd(0))),
+        (Right, MakeHardLink("a", "c")),
+        (Left, MakeHardLink("a", "b")),
+        (Left, Remove("a")),
+        (Right, Remove("b")),
+        (Left, Inspect("c")),
+    ]);
+}
+
+#[test]
 fn an_open_file_outlives_the_name_under_which_it_was_opened() {
     for remover in [Left, Right] {
         check_steps(&[

@@ -82,6 +82,9 @@ fn a_change_of_a_name_takes_one_request() {
     });
     assert_eq!(linked, Requests { reads: 2, writes: 1 });
 
+    let unlinked = counter.count(async |mount, number| mount.remove(&format!("file-{number}")).await);
+    assert_eq!(unlinked, Requests { reads: 1, writes: 1 });
+
     let made = counter.count(async |mount, number| mount.make_folder(&format!("folder-{number}")).await);
     assert_eq!(made, Requests { reads: 1, writes: 1 });
 
