@@ -7,11 +7,14 @@ use std::borrow::Cow;
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::sync::OnceLock;
+use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::names::spelling::{MARK, Reader, Spelling, Subject};
 
+/// `/proc` may wait for a process that itself waits for the mount, as during `exec`.
+pub(crate) const LOOK_TIMEOUT: Duration = Duration::from_millis(200);
 /// Some releases add the client's address to it.
 const SAMBA_PROCESS: &[u8] = b"smbd";
 /// When `fsync` fails, these modules of Samba report the `errno` of another thread. That is 0, so the request never ends.

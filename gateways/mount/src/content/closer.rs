@@ -5,15 +5,12 @@
 
 use std::fs;
 use std::path::Path;
-use std::time::Duration;
 
-use crate::caller::Caller;
+use crate::caller::{Caller, LOOK_TIMEOUT};
 use crate::names::spelling::Subject;
 
 /// Further descriptors of a process are not looked at.
 const MAX_DESCRIPTORS: usize = 64;
-/// `/proc` may wait for a process that itself waits for this flush, as during `exec`.
-const LOOK_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// A thread that closes a descriptor for the first time since its file was opened.
 pub(super) struct ClosingThread {

@@ -32,6 +32,7 @@ use crate::locks::LockOwner::{Fcntl, Flock};
 use crate::locks::{Lock, Question, WHOLE_FILE};
 use crate::names::change::New;
 use crate::names::hard_links::Linker;
+use crate::names::intent;
 use crate::names::spelling::Subject;
 use crate::node::{Node, NodeId};
 use crate::refusal;
@@ -63,7 +64,10 @@ impl AsyncFilesystem for Requests {
 
     async fn lookup(&self, cx: &Context, parent: INodeNo, part: &OsStr) -> Result<EntryResponse> {
         let name = name(cx, parent, part);
-        self.wait(cx, self.0.lookup(name.parent, &name.part, cx.pid())).await.map(|it| entry(cx, it))
+        let if_cached = intent::choose_freshness(&self.0, &name, cx.pid()).await;
+        self.wait(cx, self.0.lookup(name.parent, &name.part, cx.pid(), if_cached))
+            .await
+            .map(|it| entry(cx, it))
     }
 
     async fn forget(&self, forgets: &[Forget]) {

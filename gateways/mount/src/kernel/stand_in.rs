@@ -171,6 +171,12 @@ impl StandIn {
         Ok(Stat { mode, owner, modified })
     }
 
+    /// The size that `stat` shows if the mount can tell that call from others, and so may lag.
+    pub async fn find_recent_size(&self, path: &str) -> Result<u64> {
+        let name = self.find_name(path).await?;
+        Ok(self.fs.lookup(name.parent, &name.part, process::id(), Freshness::Recent).await?.size)
+    }
+
     /// `chmod`.
     pub async fn change_mode(&self, path: &str, permissions: u32) -> Result<()> {
         let update = Update { permissions: Some(permissions), ..Update::default() };
@@ -290,7 +296,7 @@ impl StandIn {
     async fn find_node(&self, path: &str) -> Result<NodeId> {
         let mut node = NodeId::ROOT;
         for part in path.split('/').filter(|part| !part.is_empty()) {
-            node = self.fs.lookup(node, part, process::id()).await?.id;
+            node = self.fs.lookup(node, part, process::id(), Freshness::Current).await?.id;
         }
         Ok(node)
     }
@@ -301,7 +307,7 @@ impl StandIn {
     }
 
     async fn look_up(&self, name: &Name) -> Result<Attributes> {
-        self.fs.lookup(name.parent, &name.part, process::id()).await
+        self.fs.lookup(name.parent, &name.part, process::id(), Freshness::Current).await
     }
 
     fn describe_new(&self, kind: FileType) -> New {

@@ -131,8 +131,14 @@ impl FileSystem {
         known
     }
 
-    /// Looks up a name for a thread. This always asks, because the kernel refuses `mkdir` and `O_EXCL` by the answer.
-    pub(crate) async fn lookup(&self, parent: NodeId, part: &str, thread: u32) -> Result<Attributes> {
+    /// Looks up a name for a thread. `if_cached` is the freshness that [its call](super::intent) needs if the cache has the name.
+    pub(crate) async fn lookup(
+        &self,
+        parent: NodeId,
+        part: &str,
+        thread: u32,
+        if_cached: Freshness,
+    ) -> Result<Attributes> {
         if let Some(attributes) = Box::pin(self.lookup_past(parent, part)).await? {
             return Ok(attributes);
         }
@@ -149,9 +155,15 @@ impl FileSystem {
             return self.enter_unnamed(dropped);
         }
         let detail = if self.state().reopening.contains_key(&thread) { Detail::File } else { Detail::Entry };
-        let is_listed = self.is_part_of_listing(parent, thread);
-        let found =
-            self.find(&path, if is_listed { Freshness::Recent } else { Freshness::Current }, detail).await?;
+        let is_cached = detail == Detail::Entry && self.state().cache.get(&path).flatten().is_some();
+        let freshness = if self.is_part_of_listing(parent, thread) {
+            Freshness::Recent
+        } else if is_cached {
+            if_cached
+        } else {
+            Freshness::Current
+        };
+        let found = self.find(&path, freshness, detail).await?;
         self.refresh_in(&paths, parent, Freshness::Recent, Detail::Entry).await?;
 
         let Some(Known { entry, file }) = found.or_else(|| DropNames(self).find_folder(&path)) else {

@@ -3,7 +3,7 @@
 //! [`times`] chooses the time of a folder, and [`top`] has the metadata of buckets. [`moved`] follows large folders.
 //! [`hard_links`] gives a file several names, and the [`link_table`] knows them. [`covered`] shows names whose place is taken.
 //! [`key_watch`] drops the cache when rights change. [`rename`] moves nodes, and [`displace`] handles the one that loses its name.
-//! [`follow_up`] brings this mount's own changes into the cache.
+//! [`follow_up`] brings this mount's own changes into the cache, and [`intent`] decides whether that may answer a lookup.
 
 pub(crate) mod cache;
 pub(crate) mod change;
@@ -13,6 +13,7 @@ pub(crate) mod find;
 mod follow_up;
 pub(crate) mod hard_links;
 mod identity;
+pub(crate) mod intent;
 pub(crate) mod key_watch;
 mod link_table;
 pub(crate) mod list;

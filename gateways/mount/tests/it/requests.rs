@@ -91,3 +91,22 @@ fn a_change_of_a_name_takes_one_request() {
     let removed = counter.count(async |mount, number| mount.remove(&format!("folder-{number}")).await);
     assert_eq!(removed, Requests { reads: 1, writes: 1 });
 }
+
+#[test]
+fn stat_asks_only_for_names_that_the_cache_lacks() {
+    let counter = Counter::start();
+    let client = &counter.machine.client;
+    let found = counter.count(async |mount, number| {
+        let name = format!("counted/file-{number}");
+        client.put_bytes(&name, Bytes::from_static(b"content"), Default::default()).await.unwrap();
+        assert_eq!(mount.find_recent_size(&format!("file-{number}")).await?, 7);
+        Ok(())
+    });
+    assert_eq!(found, Requests { reads: 1, writes: 1 });
+
+    let found_again = counter.count(async |mount, number| {
+        assert_eq!(mount.find_recent_size(&format!("file-{number}")).await?, 7);
+        Ok(())
+    });
+    assert_eq!(found_again, Requests { reads: 0, writes: 0 });
+}

@@ -26,6 +26,11 @@ def nothing_is_stale() -> None:
             (maker / "d").mkdir()
             assert "d" in os.listdir(B)
             (remover / "d").rmdir()
+        # The cache answers `stat`, but must not refuse a lock file that the other mount has just removed.
+        for _ in range(2):
+            open(B / "lock", "x").close()
+            (B / "lock").stat()
+            (A / "lock").unlink()
     with open(B / "f", "r+b", buffering=0) as file:
         file.read()
         (A / "f").write_bytes(b"changed")
