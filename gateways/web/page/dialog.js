@@ -41,6 +41,11 @@ export function closeAll() {
   for (const dialog of document.querySelectorAll('dialog')) dialog.close();
 }
 
+/** Closes the dialogs and menus of a screen or folder that the user has left. Those that are at work or show a secret stay. */
+export function closeIdle() {
+  for (const dialog of document.querySelectorAll('dialog:not([closedby], [data-busy])')) dialog.close();
+}
+
 /**
  * Shows a form in a dialog. `act` carries it out; while it runs, the button is disabled, and an error is shown above the button. `act` gets
  * the form, the dialog, and a signal that fires when the dialog closes. With `danger`, the focus is on “Cancel”.
@@ -56,6 +61,7 @@ export function ask({ title, content = [], button, danger = false, cancellable =
   const cancel = el('button', { type: 'button', autofocus: danger, onclick: () => dialog.close() }, 'Cancel');
   const setBusy = (isBusy) => {
     go.disabled = isBusy;
+    dialog.toggleAttribute('data-busy', isBusy);
     if (cancellable) return;
     cancel.disabled = isBusy;
     dialog.querySelector('.heading button').disabled = isBusy;
@@ -65,11 +71,12 @@ export function ask({ title, content = [], button, danger = false, cancellable =
   const submit = async (event) => {
     event.preventDefault();
     const focused = document.activeElement;
+    const { hash } = location;
     setBusy(true);
     error.textContent = '';
     try {
       const stays = await act(event.target, dialog, stop.signal);
-      if (stays !== 'stay') dialog.close();
+      if (stays !== 'stay' || location.hash !== hash) dialog.close();
     } catch (problem) {
       showError(error, problem).scrollIntoView({ block: 'nearest' });
     }

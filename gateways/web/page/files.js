@@ -3,6 +3,7 @@
 import { query } from './api.js';
 import { forFolder, forItem, forSelection } from './commands.js';
 import { showPath } from './crumbs.js';
+import { closeIdle } from './dialog.js';
 import { el, say } from './elements.js';
 import { encoded, last, number, parent } from './format.js';
 import { Listing } from './listing.js';
@@ -168,6 +169,7 @@ export class Folder {
     this.quota.read(prefix);
     this.viewed = null;
     if (!isNew && prefix === before) return;
+    if (!isNew) closeIdle();
     this.rows.current = 0;
     // After going up, the current row is the folder that the user came from.
     this.rows.name = before.startsWith(prefix) ? before.slice(0, before.indexOf('/', prefix.length) + 1) : undefined;

@@ -5,7 +5,7 @@
 
 import { signedOut } from './api.js';
 import { guardClicks } from './clicks.js';
-import { closeAll, open } from './dialog.js';
+import { closeAll, closeIdle, open } from './dialog.js';
 import { coded, el, say, showError } from './elements.js';
 import { follow, isAtCluster, now, start } from './health.js';
 import { drawNavigation } from './navigation.js';
@@ -35,6 +35,7 @@ async function route() {
   const first = view === null;
   leave();
   leave = () => {};
+  closeIdle();
   view = next;
   navigation();
   document.body.dataset.view = next || 'cluster';

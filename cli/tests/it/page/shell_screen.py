@@ -1,6 +1,6 @@
 """What all screens share: clicks, dialogs, sizes, the navigation, and the first screen."""
 
-from browser import person, shown, sign_in, token, visit
+from browser import person, shown, sign_in, token, until, visit
 
 SCREENS = ["Topics", "Connect", "Account", "Machines", "Storage", "Backups", "Shares", "People", "Alerts", "Settings"]
 
@@ -10,6 +10,11 @@ ASK_TWICE = """async () => {
     window.answers = [];
     const ask = async () => answers.push(await choose({ title: 'Taken', choices: [['Replace', 'replace']] }));
     ask().then(ask);
+}"""
+# A form that stays open if its question is not answered.
+ASK_WITHIN_FORM = """async () => {
+    const { ask, choose } = await import('./page/dialog.js');
+    ask({ title: 'Form', button: 'Save', act: async () => await choose({ title: 'Sure?', choices: [['Yes', true]] }) ?? 'stay' });
 }"""
 # A form whose request lasts until `finish()`, and then shows a secret.
 MAKE_SECRET = """async () => {
@@ -29,6 +34,19 @@ def counts_double_click_once(page):
     assert page.evaluate("answers") == ["replace", None]
 
 
+def closes_dialogs_on_back(page):
+    """A form must not stay over another screen, even while it waits for a confirmation."""
+    visit(page, "machines")
+    shown(page, "Machines and their disks")
+    visit(page, "alerts")
+    page.get_by_role("button", name="New receiver").wait_for()
+    page.evaluate(ASK_WITHIN_FORM)
+    page.get_by_role("button", name="Save").click()
+    page.get_by_role("dialog", name="Sure?").wait_for()
+    page.go_back()
+    until(page, lambda: not page.locator("dialog").count())
+
+
 def keeps_secret_until_sign_out(page):
     def try_to_close():
         page.keyboard.press("Escape")
@@ -43,6 +61,8 @@ def keeps_secret_until_sign_out(page):
     secret = page.get_by_role("dialog", name="Shown once")
     secret.wait_for()
     try_to_close()
+    visit(page, "settings")
+    shown(page, "These settings apply")
     assert secret.is_visible()
     page.evaluate("async () => (await import('./page/session.js')).signOut()")
     secret.wait_for(state="detached")
@@ -86,6 +106,7 @@ def check(browser, url):
     writes_sizes_as_machines_do(page)
     lists_first_steps(page)
     reaches_all_screens_on_phone(page)
+    closes_dialogs_on_back(page)
     keeps_secret_until_sign_out(page)
     assert not page.faults, page.faults
     page.context.close()
