@@ -98,8 +98,11 @@ function readLimit(typed, stored) {
 /** @param {Bucket} bucket */
 function changeUndoPeriod({ name, keep }) {
   const title = `Undo period of ${name}`;
-  const period = el('input', { value: keep === '0' ? 'off' : keep ?? '', placeholder: 'as in the cluster', autocomplete: 'off', autofocus: true });
+  const stored = keep === '0' ? 'off' : keep ?? '';
+  const period = el('input', { value: stored, placeholder: 'as in the cluster', autocomplete: 'off', autofocus: true });
   const act = async () => {
+    // Somebody else may have changed it meanwhile.
+    if (period.value.trim() === stored) return null;
     const body = { bucket: name, keep: period.value };
     return await confirmAndSend({ title, button: 'Change', method: 'PUT', path: '/api/storage/keep', body }) ?? 'stay';
   };
