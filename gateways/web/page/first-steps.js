@@ -39,9 +39,10 @@ export function showFirstSteps(main) {
   let state = localStorage.getItem(DISMISSED) ? 'closed' : 'unknown';
 
   const update = () => {
-    const health = /** @type {{health: {state: string, has_backup?: boolean}} | null} */ (now.cluster)?.health;
+    const { base, cluster } = /** @type {{base: ?string, cluster: ?{health: {state: string, has_backup?: boolean}}}} */ (now);
+    const health = cluster?.health;
     // A problem comes first.
-    const isCalm = health !== undefined && health.state !== 'bad';
+    const isCalm = base !== null && health !== undefined && health.state !== 'bad';
     card.hidden = !isCalm || state !== 'open';
     hint.hidden = !isCalm || state !== 'closed' || health.has_backup !== false;
   };
