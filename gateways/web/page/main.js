@@ -41,9 +41,7 @@ async function route() {
   document.body.dataset.view = next || 'cluster';
   main.replaceChildren(el('h1.hidden', {}, VIEWS[next].title));
   if (!VIEWS[next].who()) {
-    main.append(session.signed_in
-      ? el('p.empty', {}, 'Your key does not give access to this page. Ask the person who created it, or sign in with another one.')
-      : signInPanel(restart));
+    main.append(session.signed_in ? el('p.empty', {}, explainRefusal()) : signInPanel(restart));
   } else {
     try {
       const module = await VIEWS[next].load();
@@ -56,6 +54,11 @@ async function route() {
     }
   }
   if (!first) main.focus({ preventScroll: true });
+}
+
+function explainRefusal() {
+  if (session.open) return 'This cluster has no token, so it has no accounts.';
+  return 'Your key does not give access to this page. Ask the person who created it, or sign in with another one.';
 }
 
 /** Reloads the page, because Chromium remembers a failed import. That works only while the machine that served the page answers. */

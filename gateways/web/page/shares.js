@@ -6,6 +6,7 @@ import { confirmAndSend } from './confirm.js';
 import { coded, copyable, el } from './elements.js';
 import { counted, moment } from './format.js';
 import { LiveSection } from './live.js';
+import { session } from './session.js';
 import { askForShare } from './shares-add.js';
 import { drawTable } from './table.js';
 
@@ -34,7 +35,7 @@ export function show(main) {
   main.append(
     el('section', { 'aria-labelledby': 'shares' },
       el('div.heading', {}, el('h2', { id: 'shares' }, 'Shares'),
-        el('button.primary', { type: 'button', onclick: () => askForShare(refresh) }, 'Add a share')),
+        !session.open && el('button.primary', { type: 'button', onclick: () => askForShare(refresh) }, 'Add a share')),
       el('p.soft', {}, 'A share is a folder that Windows, Macs and phones open as a network drive. Everybody has their own rights in it.'),
       overview.element),
     el('section', { 'aria-labelledby': 'applications' },
@@ -52,7 +53,7 @@ export function show(main) {
  */
 function drawOverview(overview, refresh) {
   return [
-    describeService(overview),
+    session.open ? el('p', {}, coded('Shares require a cluster with a token, as `gossamer up` creates it.')) : describeService(overview),
     drawTable({
       label: 'Shares',
       headings: ['Name', 'Folder', 'Use', 'Address', ''],
