@@ -1,13 +1,13 @@
 /** The People screen: people, groups, keys for programs and links. `#/keys/audit` is the audit log. */
 
-import { el } from './elements.js';
+import { coded, el } from './elements.js';
 import { addGroup } from './groups.js';
 import { invite } from './invite.js';
 import { showAuditLog } from './keys-audit.js';
 import { addKey } from './keys-change.js';
 import { describeForSearch, drawKeys, indexKeys } from './keys-table.js';
 import { LiveSection } from './live.js';
-import { may } from './session.js';
+import { may, session } from './session.js';
 import { makeFilter } from './table.js';
 
 /** @typedef {import('./keys-table.js').Key} Key */
@@ -32,6 +32,11 @@ const PARTS = {
  */
 export function show(main, path) {
   if (path === 'audit') return showAuditLog(main);
+  if (session.open) {
+    main.append(el('p.empty', {}, coded('This cluster has no token, so everybody may do everything. People and keys require one, as `gossamer up` creates it. '),
+      el('a', { href: '#/keys/audit' }, 'Audit log')));
+    return () => {};
+  }
   const ownsAll = may('own', '/');
   let isInviteDue = path === 'invite' && ownsAll;
   const filter = makeFilter('Find a name or folder', () => live.redraw());
