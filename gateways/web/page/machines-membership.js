@@ -21,8 +21,8 @@ export function drawMembershipButtons(machine, all, refresh) {
   const drawButton = (label, change) => actionButton(label, () => change(machine).then(refresh), { name: `${label} ${machine.name}` });
   const hasLargeFiles = all.is_spread && machine.is_running && !machine.is_far && !machine.is_arbiter;
   return [
-    machine.drain ? drawButton('Stop draining', stopDraining) : hasLargeFiles && drawButton('Drain', drain),
-    all.machines.length > 1 && drawButton('Remove', machine.is_here ? leadElsewhere : remove),
+    machine.drain ? drawButton('Stop draining', stopDraining) : hasLargeFiles && drawButton('Drain machine', drain),
+    all.machines.length > 1 && drawButton('Remove machine', machine.is_here ? leadElsewhere : remove),
   ];
 }
 
