@@ -32,6 +32,11 @@ const STATES = {
   failed: ['bad', 'Failed'],
 };
 
+/** @param {Disk[]} disks */
+export function hasBadDisk(disks) {
+  return disks.some(({ state }) => STATES[state]?.[0] === 'bad');
+}
+
 /**
  * @param {Machine} machine
  * @param {?(() => unknown)} refresh null if the user cannot change the disks
@@ -94,7 +99,9 @@ function drawButtons(machine, disk, refresh) {
   const { path } = disk;
   const isAlone = machine.disks.every((other) => other === disk || other.state === 'leaving');
   if (path === null || (disk.is_data_folder && isAlone)) return null;
-  return el('div.buttons', {}, listChanges(disk).map(([label, change]) => {
+  const canMoveAway = machine.disks.some((other) => other !== disk && other.state === 'working');
+  const changes = listChanges(disk).filter(([, change]) => change !== 'retire' || !disk.is_data_folder || canMoveAway);
+  return el('div.buttons', {}, changes.map(([label, change]) => {
     const name = `${label}: ${path} on ${machine.name}`;
     const act = async () => {
       await changeDisk(machine, { title: name, button: label }, path, change);

@@ -4,7 +4,7 @@ import { el } from './elements.js';
 import { bytes, span } from './format.js';
 import { addMachine } from './join.js';
 import { LiveSection } from './live.js';
-import { drawAddDiskButton, drawDisks } from './machines-disks.js';
+import { drawAddDiskButton, drawDisks, hasBadDisk } from './machines-disks.js';
 import { drawMembershipButtons } from './machines-membership.js';
 import { session } from './session.js';
 
@@ -109,9 +109,10 @@ function drawMachine(machine, all, refresh) {
  * @param {Machine} machine
  * @returns {['good' | 'warning' | 'bad', string]}
  */
-function judge({ problem, is_running: isRunning, silent_ms: silentMs, drain, rebuild }) {
+function judge({ problem, is_running: isRunning, silent_ms: silentMs, drain, rebuild, disks }) {
   if (problem) return ['bad', 'Takes no part'];
   if (!isRunning) return ['bad', silentMs === null ? 'Does not answer' : `No answer for ${span(silentMs / 1000)}`];
+  if (hasBadDisk(disks)) return ['bad', 'A disk needs attention'];
   if (drain) return ['warning', drain.is_done ? 'Drained' : 'Draining'];
   if (rebuild) return ['warning', 'Rebuilding'];
   return ['good', 'Running'];

@@ -13,6 +13,7 @@ def check(browser, url):
     assert page.locator("section.card").count() == 3
     adds_and_retires_disk(page, other)
     asks_before_removal(page, other)
+    shows_missing_disk(page, other)
     page.set_viewport_size({"width": 320, "height": 640})
     assert page.evaluate("document.documentElement.scrollWidth") <= 320
     assert not page.faults, page.faults
@@ -47,6 +48,21 @@ def adds_and_retires_disk(page, machine):
     page.get_by_role("dialog").get_by_role("button", name="Retire").click()
     row.wait_for(state="detached")
     assert (disk / "other.txt").read_text() == "kept"
+
+
+def shows_missing_disk(page, machine):
+    """Its machine does not look healthy, and nothing can be moved to it."""
+    def add_missing_disk(route):
+        answer = route.fetch().json()
+        for one in answer["machines"]:
+            data = one["disks"][0] | {"path": "/data"}
+            one["disks"] = [data, data | {"path": "/mnt/gone", "is_data_folder": False, "state": "absent"}]
+        route.fulfill(json=answer)
+
+    page.route("**/api/machines", add_missing_disk)
+    machine.get_by_text("A disk needs attention").wait_for()
+    assert machine.get_by_role("table").get_by_role("button").all_inner_texts() == ["Give up"]
+    page.unroute_all(behavior="wait")
 
 
 def asks_before_removal(page, machine):
