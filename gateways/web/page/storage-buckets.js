@@ -48,8 +48,8 @@ function drawCells(bucket) {
   const { name, files, undo, snapshots, versions, uploads, quota, keep } = bucket;
   return [
     el('a', { href: `#/files/${encoded(name)}/` }, name),
-    [bytes(files.bytes), el('p.soft', {}, counted(files.count, 'file'))],
-    [bytes(undo.bytes), keep !== null && el('p.soft', {}, keep === '0' ? 'turned off' : `kept for ${keep}`)],
+    [el('span.size', {}, bytes(files.bytes)), el('p.soft', {}, counted(files.count, 'file'))],
+    [el('span.size', {}, bytes(undo.bytes)), keep !== null && el('p.soft', {}, keep === '0' ? 'turned off' : `kept for ${keep}`)],
     [
       snapshots.count > 0 && el('p', {}, `${bytes(snapshots.bytes)} for snapshots`),
       versions.count > 0 && el('p', {}, `${bytes(versions.bytes)} in ${counted(versions.count, 'version')}`),
