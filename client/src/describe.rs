@@ -28,6 +28,27 @@ const OTHER_SERVERS_TIMEOUT: Duration = Duration::from_millis(250);
 /// How long the queue servers have to answer a [survey](Client::survey). Only their answers reveal another cluster with the same token.
 const SURVEY_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// How a description is made.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Inquiry {
+    /// From the last reports that one queue server has.
+    Brief,
+    /// From fresh reports. Other queue servers are asked about members that the first does not hear.
+    Whole,
+    /// As `Whole`, but from the last reports, so that the heartbeats of an idle cluster stay slow.
+    Passive,
+}
+
+impl Inquiry {
+    fn to_request(self) -> DescribeRequest {
+        DescribeRequest {
+            at_once: self != Inquiry::Whole,
+            is_routine: self == Inquiry::Passive,
+            ..DescribeRequest::default()
+        }
+    }
+}
+
 impl Client {
     /// Members, queues and the position of the log, as known to the first queue server that answers. A queue server that knows nodes is
     /// preferred to one that knows none. Other queue servers are asked about members that it does not hear.
@@ -37,7 +58,12 @@ impl Client {
 
     /// As [`Client::describe`], but asks nobody about members that the queue server does not hear, and so never waits for a dead machine.
     pub async fn describe_briefly(&self) -> Result<Description, AskError> {
-        self.describe_with_retries(&*self.0.progress, false).await
+        self.describe_with_retries(&*self.0.progress, Inquiry::Brief).await
+    }
+
+    /// As [`Client::describe`], for callers that ask all the time. It does not make an idle cluster busy, whose reports may be a second old.
+    pub async fn describe_passively(&self) -> Result<Description, AskError> {
+        self.describe_with_retries(&*self.0.progress, Inquiry::Passive).await
     }
 
     /// What all queue servers of this epoch know together, asked once and without making an idle cluster busy. `None` if none answers.
@@ -101,7 +127,7 @@ impl Client {
 
     /// Addresses of the cluster's queue servers, as reported by its connected nodes.
     pub async fn queue_servers(&self) -> Result<Vec<String>, AskError> {
-        let described = self.describe_with_retries(&*self.0.progress, false).await?;
+        let described = self.describe_with_retries(&*self.0.progress, Inquiry::Brief).await?;
         Ok(reported_addresses(&described))
     }
 
@@ -117,17 +143,17 @@ impl Client {
     }
 
     pub(crate) async fn description(&self, progress: &dyn Progress) -> Result<Description, AskError> {
-        self.describe_with_retries(progress, true).await
+        self.describe_with_retries(progress, Inquiry::Whole).await
     }
 
     pub(crate) async fn describe_with_retries(
         &self,
         progress: &dyn Progress,
-        is_whole: bool,
+        inquiry: Inquiry,
     ) -> Result<Description, AskError> {
         let mut budget = self.budget(progress, "ask for the state of the cluster".to_owned());
         loop {
-            let why = match budget.explaining(describe_once(&self.0.queue_servers, is_whole)).await {
+            let why = match budget.explaining(describe_once(&self.0.queue_servers, inquiry)).await {
                 Ok(description) => {
                     self.0.operations.heard(description.known_index);
                     return Ok(description);
@@ -148,22 +174,18 @@ pub(crate) fn rate_knowledge(description: &Description) -> (bool, usize) {
     (outage::leader(description).is_some(), heard)
 }
 
-/// Asks the queue servers one after the other, until one of them reports a node. With `is_whole`, also asks the other queue servers about
-/// members that this one does not hear, which takes up to [`OTHER_SERVERS_TIMEOUT`] if a server is down. After a recovery two clusters may
+/// Asks the queue servers one after the other, until one of them reports a node. Asking the other queue servers about members that
+/// this one does not hear takes up to [`OTHER_SERVERS_TIMEOUT`] if a server is down. After a recovery two clusters may
 /// answer: the one that this client used last is preferred.
 pub(crate) fn describe_once(
     queue_servers: &QueueServers,
-    is_whole: bool,
+    inquiry: Inquiry,
 ) -> BoxFuture<'_, Result<Description, Failure>> {
     Box::pin(async move {
         let mut without_nodes = None;
         let mut refusals = Vec::new();
         for (addr, mut client) in queue_servers.clients() {
-            let answer = patience::within(
-                RPC,
-                client.describe(DescribeRequest { at_once: !is_whole, ..DescribeRequest::default() }),
-            )
-            .await;
+            let answer = patience::within(RPC, client.describe(inquiry.to_request())).await;
             match rpc_result(answer) {
                 Ok(answer) if !answer.get_ref().nodes.is_empty() => {
                     if !refusals.is_empty() && queue_servers.is_configured(&addr) {
@@ -182,7 +204,7 @@ pub(crate) fn describe_once(
                         return Err(Failure::new(Code::Refused, outdated.to_string()));
                     }
                     queue_servers.learn_from(&description);
-                    if is_whole {
+                    if inquiry != Inquiry::Brief {
                         add_unheard_members(&mut description, queue_servers, &addr).await;
                     }
                     return Ok(description);

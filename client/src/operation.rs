@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use prost::Message;
 
 use crate::Client;
-use crate::describe::describe_once;
+use crate::describe::{Inquiry, describe_once};
 use crate::retry::{AskError, RetryBudget};
 
 /// How long the client uses a known log index before it asks for a new one. A shared operation can be renewed for the same time. The
@@ -90,7 +90,7 @@ impl Client {
             if let Some(index) = operations.fresh() {
                 return Ok(index);
             }
-            let why = match budget.explaining(describe_once(&self.0.queue_servers, false)).await {
+            let why = match budget.explaining(describe_once(&self.0.queue_servers, Inquiry::Brief)).await {
                 Ok(description) if description.known_index > 0 => {
                     operations.heard(description.known_index);
                     // The index may be below the highest known one and is then not noted, but the queue server

@@ -272,7 +272,7 @@ impl Volume {
 
     /// The same, whatever quotas there are.
     pub async fn cluster_space(&self) -> Result<Space, MountError> {
-        let described = self.client.describe_with_retries(&*self.client.0.progress, false).await;
+        let described = self.client.describe_briefly().await;
         let description = described.map_err(|error| MountError::Unavailable(error.to_string()))?;
         let Some(best) = best_informed(&description) else { return Ok(Space::default()) };
         if let Some(spread) = best.spread.as_ref().filter(|spread| spread.copies > 0) {

@@ -127,13 +127,13 @@ struct LoadCounters {
 }
 
 impl Page {
-    /// The state of the cluster, which may be half a second old.
+    /// The state of the cluster, which may be half a second old, and a second more if the cluster is idle.
     pub(crate) async fn description(&self) -> Result<Description, Refusal> {
         let mut last = self.cluster.0.lock().await;
         if let Some((_, description)) = last.as_ref().filter(|(at, _)| at.elapsed() < CACHE_TTL) {
             return Ok(description.clone());
         }
-        let mut description = self.clients.member().describe().await?;
+        let mut description = self.clients.member().describe_passively().await?;
         // A machine without power closes no connection. People should see within three seconds that it is gone.
         for node in description.nodes.iter_mut().chain(&mut description.far) {
             node.connected = is_heard(node);
