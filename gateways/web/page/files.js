@@ -1,5 +1,6 @@
 /** The view of a folder. It follows the address, and keeps the list, the buttons and the open file in step. */
 
+import { isDue } from './activity.js';
 import { query } from './api.js';
 import { forFolder, forItem, forSelection } from './commands.js';
 import { showPath } from './crumbs.js';
@@ -86,7 +87,8 @@ export class Folder {
       this.heads.element, this.rows.box);
     this.element = el('section.files', { 'aria-label': 'Files' }, el('div.bar', {}, this.crumbs, this.search, this.toolbar.element),
       this.quota.element, this.limit, this.grid, this.message, this.state, this.unfinished, this.uploader.files, this.uploader.folder);
-    this.timer = setInterval(() => { if (!document.hidden) this.lookAgain(); }, AGAIN_MS);
+    this.lookedMs = Date.now();
+    this.timer = setInterval(() => { if (isDue(this.lookedMs)) this.lookAgain(); }, AGAIN_MS);
     this.onfocus = () => this.lookAgain();
     addEventListener('focus', this.onfocus);
     this.unfollow = whenStored((/** @type {Set<string>} */ prefixes) => {
@@ -200,6 +202,7 @@ export class Folder {
 
   /** Looks for changes by others. A search reads every name, so it is repeated only after a change from here. */
   lookAgain() {
+    this.lookedMs = Date.now();
     this.quota.read(this.prefix);
     if (this.listing.short && !this.listing.search) this.listing.refresh().catch(() => {});
   }

@@ -3,6 +3,7 @@
  * click or without a change.
  */
 
+import { isDue, noteActivity } from './activity.js';
 import { ask } from './api.js';
 import { el, showError } from './elements.js';
 
@@ -31,6 +32,7 @@ export class LiveSection {
   #everyMs;
   #request = new AbortController();
   #timer = 0;
+  #askedMs = 0;
   #isStopped = false;
   /** @type {any} */
   #answer;
@@ -51,6 +53,7 @@ export class LiveSection {
   async refresh() {
     if (this.#isStopped) return;
     this.#cancel();
+    this.#askedMs = Date.now();
     this.#request = new AbortController();
     const { signal } = this.#request;
     const outcome = await ask('GET', this.#path, undefined, { signal }).then((answer) => ({ answer }), (problem) => ({ problem }));
@@ -88,7 +91,7 @@ export class LiveSection {
 
   #schedule() {
     if (this.#everyMs === Infinity) return;
-    this.#timer = setTimeout(() => (document.hidden ? this.#schedule() : this.refresh()), this.#everyMs);
+    this.#timer = setTimeout(() => (isDue(this.#askedMs) ? this.refresh() : this.#schedule()), this.#everyMs);
   }
 
   /** @param {any} answer */
@@ -96,7 +99,10 @@ export class LiveSection {
     this.element.classList.remove('stale');
     if (JSON.stringify(answer) === JSON.stringify(this.#answer)) return;
     this.#answer = answer;
+    const before = this.element.textContent;
     this.redraw();
+    // The free bytes of a disk change all the time, but what is shown of them does not.
+    if (this.element.textContent !== before) noteActivity();
   }
 
   /** @param {import('./api.js').Problem} problem */

@@ -3,6 +3,7 @@
  * folder, and `#/topics`, `#/keys` and so on the views of those names.
  */
 
+import { noteActivity } from './activity.js';
 import { signedOut } from './api.js';
 import { guardClicks } from './clicks.js';
 import { closeAll, closeIdle, open } from './dialog.js';
@@ -21,6 +22,7 @@ const AGAIN_MS = 3000;
 let view = null;
 let leave = () => {};
 let turn = 0;
+let lastNews = '';
 
 /** Shows what the address names. A view that is open already gets only its new path. */
 async function route() {
@@ -103,6 +105,10 @@ function health() {
   const advice = base === null
     ? 'Check that this device is in the network of the cluster, and that its machines run. This page reconnects automatically when one answers.'
     : answer.health.advice;
+  // An idle screen has to follow when the health changes.
+  const news = JSON.stringify([state, sentence, advice, answer?.health.more]);
+  if (news !== lastNews) noteActivity();
+  lastNews = news;
   document.body.dataset.health = state;
   say($('sentence'), sentence);
   update($('advice'), advice ? coded(advice) : []);
