@@ -1,9 +1,16 @@
-//! The claims that OpenID Connect does not define, among which is the one with a person's groups.
+//! What userinfo and the ID token say about a person: their groups and their name.
 
-use openidconnect::AdditionalClaims;
+use openidconnect::core::CoreGenderClaim;
+use openidconnect::{AdditionalClaims, IdTokenClaims, UserInfoClaims};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+use crate::Error;
+
+pub(crate) type TokenClaims = IdTokenClaims<OtherClaims, CoreGenderClaim>;
+pub(crate) type InfoClaims = UserInfoClaims<OtherClaims, CoreGenderClaim>;
+
+/// The claims that OpenID Connect does not define, among which is the one with a person's groups.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub(crate) struct OtherClaims {
     #[serde(flatten)]
@@ -14,7 +21,7 @@ impl AdditionalClaims for OtherClaims {}
 
 impl OtherClaims {
     /// Returns the texts in a claim, or `None` if there is no such claim. Unless a claim has the whole name, dots lead into objects.
-    pub(crate) fn find_texts(&self, name: &str) -> Option<Vec<String>> {
+    fn find_texts(&self, name: &str) -> Option<Vec<String>> {
         let find_nested = || {
             let (first, rest) = name.split_once('.')?;
             rest.split('.').try_fold(self.all.get(first)?, |object, part| object.get(part))
@@ -25,6 +32,35 @@ impl OtherClaims {
             _ => Vec::new(),
         })
     }
+}
+
+/// Userinfo comes first, because some providers copy the claims of a renewed ID token from the first one. No claim means no groups.
+pub(crate) fn choose_groups(
+    name: &str,
+    info: Result<Option<InfoClaims>, Error>,
+    token: Option<&TokenClaims>,
+) -> Result<Vec<String>, Error> {
+    let of_token = token.and_then(|claims| claims.additional_claims().find_texts(name));
+    match info {
+        Ok(info) => Ok(info
+            .and_then(|info| info.additional_claims().find_texts(name))
+            .or(of_token)
+            .unwrap_or_default()),
+        Err(Error::Subject) => Err(Error::Subject),
+        Err(error) => of_token.ok_or(error),
+    }
+}
+
+pub(crate) fn choose_label(info: Option<&InfoClaims>, token: &TokenClaims) -> Option<String> {
+    let labels = [
+        info.and_then(|info| info.preferred_username()).map(|name| name.as_str()),
+        token.preferred_username().map(|name| name.as_str()),
+        info.and_then(|info| info.email()).map(|email| email.as_str()),
+        token.email().map(|email| email.as_str()),
+        info.and_then(|info| info.name()?.get(None)).map(|name| name.as_str()),
+        token.name().and_then(|name| name.get(None)).map(|name| name.as_str()),
+    ];
+    labels.into_iter().flatten().find(|label| !label.is_empty()).map(str::to_owned)
 }
 
 #[cfg(test)]

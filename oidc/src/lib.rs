@@ -2,7 +2,8 @@
 //! `openidconnect`, and has no socket, clock or randomness of its own.
 //!
 //! # Layout
-//! - [`Provider`]: what is asked of a provider; `claims`: what its answers say about a person
+//! - [`Provider`]: what is asked of a provider; [`Settings`]: how the cluster is registered there
+//! - `id_token`: whether its answers count; `claims`: what they say about a person; `types`: their types in `openidconnect`
 //! - [`Transport`]: how requests get there; [`Error`]: the causes of failures, in words for an operator
 //!
 //! # Invariants
@@ -13,9 +14,13 @@
 
 mod claims;
 mod error;
+mod id_token;
 mod provider;
+mod settings;
 mod transport;
+mod types;
 
 pub use error::Error;
-pub use provider::{Attempt, AuthMethod, Identity, Prompt, Provider, Renewal, Settings};
+pub use provider::{Attempt, Identity, Prompt, Provider, Renewal};
+pub use settings::{AuthMethod, Settings};
 pub use transport::{HttpRequest, HttpResponse, Transport, Unreachable};

@@ -1,109 +1,23 @@
 //! What is asked of a provider: where a browser signs in, who has signed in, and whether they still may.
 
 use std::sync::Arc;
-use std::time::{Duration, UNIX_EPOCH};
 
 use data_encoding::BASE64;
-use openidconnect::core::{
-    CoreAuthDisplay, CoreAuthPrompt, CoreAuthenticationFlow, CoreClientAuthMethod, CoreErrorResponseType,
-    CoreGenderClaim, CoreIdTokenVerifier, CoreJsonWebKey, CoreJweContentEncryptionAlgorithm,
-    CoreJwsSigningAlgorithm, CoreProviderMetadata, CoreRevocableToken, CoreRevocationErrorResponse,
-    CoreTokenIntrospectionResponse, CoreTokenType,
-};
+use openidconnect::core::{CoreAuthPrompt, CoreAuthenticationFlow, CoreProviderMetadata};
 use openidconnect::http::HeaderValue;
 use openidconnect::{
-    AuthType, AuthorizationCode, ClientId, ClientSecret, CsrfToken, EmptyExtraTokenFields, EndpointMaybeSet,
-    EndpointNotSet, EndpointSet, IdTokenClaims, IdTokenFields, IssuerUrl, Nonce, NonceVerifier,
-    OAuth2TokenResponse, PkceCodeChallenge, PkceCodeVerifier, RedirectUrl, RefreshToken, Scope,
-    StandardErrorResponse, StandardTokenResponse, SubjectIdentifier, UserInfoClaims,
+    AuthType, AuthorizationCode, ClientId, ClientSecret, CsrfToken, IssuerUrl, Nonce, OAuth2TokenResponse,
+    PkceCodeChallenge, PkceCodeVerifier, RedirectUrl, RefreshToken, Scope, SubjectIdentifier,
 };
 
-use crate::claims::OtherClaims;
+use crate::claims::{InfoClaims, choose_groups, choose_label};
+use crate::settings::OFFLINE_SCOPE;
 use crate::transport::Http;
-use crate::{Error, Transport};
+use crate::types::{Client, Tokens};
+use crate::{AuthMethod, Error, Settings, Transport, id_token};
 
-/// How far the clocks of provider and cluster may differ.
-const MAX_SKEW: Duration = Duration::from_secs(5 * 60);
-/// The scope that asks for a refresh token.
-const OFFLINE_SCOPE: &str = "offline_access";
 /// Serves as a code that no provider has issued, and as its verifier.
 const UNKNOWN_CODE: &str = "gossamer-checks-its-client-id-and-secret-with-this";
-/// The client's secret is enough to forge a symmetric signature, and every machine's disk has it.
-const ALGORITHMS: [CoreJwsSigningAlgorithm; 9] = {
-    use CoreJwsSigningAlgorithm::*;
-    [
-        RsaSsaPkcs1V15Sha256,
-        RsaSsaPkcs1V15Sha384,
-        RsaSsaPkcs1V15Sha512,
-        RsaSsaPssSha256,
-        RsaSsaPssSha384,
-        RsaSsaPssSha512,
-        EcdsaP256Sha256,
-        EcdsaP384Sha384,
-        EdDsa,
-    ]
-};
-
-type Tokens = StandardTokenResponse<
-    IdTokenFields<
-        OtherClaims,
-        EmptyExtraTokenFields,
-        CoreGenderClaim,
-        CoreJweContentEncryptionAlgorithm,
-        CoreJwsSigningAlgorithm,
-    >,
-    CoreTokenType,
->;
-type Client = openidconnect::Client<
-    OtherClaims,
-    CoreAuthDisplay,
-    CoreGenderClaim,
-    CoreJweContentEncryptionAlgorithm,
-    CoreJsonWebKey,
-    CoreAuthPrompt,
-    StandardErrorResponse<CoreErrorResponseType>,
-    Tokens,
-    CoreTokenIntrospectionResponse,
-    CoreRevocableToken,
-    CoreRevocationErrorResponse,
-    EndpointSet,
-    EndpointNotSet,
-    EndpointNotSet,
-    EndpointNotSet,
-    EndpointMaybeSet,
-    EndpointMaybeSet,
->;
-type TokenClaims = IdTokenClaims<OtherClaims, CoreGenderClaim>;
-type InfoClaims = UserInfoClaims<OtherClaims, CoreGenderClaim>;
-
-/// How the cluster is registered at a provider.
-pub struct Settings {
-    /// The URL that the provider gives as its issuer, letter for letter.
-    pub issuer: String,
-    /// The id of the client.
-    pub client_id: String,
-    /// Empty for a public client.
-    pub client_secret: String,
-    /// How the secret is sent.
-    pub auth_method: AuthMethod,
-    /// Where the provider sends browsers back.
-    pub redirect_url: String,
-    /// The name of the claim with a person's groups.
-    pub groups_claim: String,
-    /// Scopes to ask for beside the usual ones.
-    pub scopes: Vec<String>,
-}
-
-/// How the client authenticates at the token endpoint.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum AuthMethod {
-    /// `client_secret_basic`, for which id and secret are percent-encoded (RFC 6749, section 2.3.1).
-    Basic,
-    /// `client_secret_post`.
-    Post,
-    /// `client_secret_basic` for providers that do not decode it, such as Glewlwyd and LemonLDAP::NG.
-    UnencodedBasic,
-}
 
 /// The random values of one sign-in.
 #[derive(Clone, Copy)]
@@ -175,7 +89,7 @@ impl Provider {
 
     /// Returns the first method with which the provider does not refuse the client. A client may be registered for only one of them.
     pub async fn find_auth_method(mut self) -> Result<AuthMethod, Error> {
-        for (tried, method) in self.list_auth_methods().into_iter().enumerate() {
+        for (tried, method) in self.settings.list_auth_methods(&self.metadata).into_iter().enumerate() {
             self = self.with_auth_method(method)?;
             match self.check_client().await {
                 Ok(()) => return Ok(method),
@@ -190,7 +104,7 @@ impl Provider {
 
     /// Whether sign-ins ask for the scope `offline_access`.
     pub fn asks_for_offline_access(&self) -> bool {
-        self.choose_scopes().contains(&OFFLINE_SCOPE)
+        self.settings.choose_scopes(&self.metadata).contains(&OFFLINE_SCOPE)
     }
 
     /// Returns the URL at which a browser signs in. It comes back with `state`.
@@ -203,7 +117,7 @@ impl Provider {
         let challenge = PkceCodeChallenge::from_code_verifier_sha256(&read_verifier(attempt)?);
         let state = CsrfToken::new(state.to_owned());
         let nonce = Nonce::new(attempt.nonce.to_owned());
-        let scopes = self.choose_scopes();
+        let scopes = self.settings.choose_scopes(&self.metadata);
         let mut request = self
             .client
             .authorize_url(CoreAuthenticationFlow::AuthorizationCode, || state, || nonce)
@@ -230,14 +144,15 @@ impl Provider {
         let request =
             self.client.exchange_code(AuthorizationCode::new(code.to_owned())).map_err(Error::malformed)?;
         let tokens = request.set_pkce_verifier(read_verifier(attempt)?).request_async(&self.http).await?;
-        let claims = self.verify(&tokens, &Nonce::new(attempt.nonce.to_owned()), now_ms)?;
+        let nonce = Nonce::new(attempt.nonce.to_owned());
+        let claims = id_token::verify(&tokens, &self.metadata, &self.settings.client_id, &nonce, now_ms)?;
         let claims = claims.ok_or_else(|| Error::malformed("it has no ID token"))?;
         let info = self.ask_user_info(&tokens, claims.subject()).await;
         let label = choose_label(info.as_ref().ok().and_then(Option::as_ref), claims);
         Ok(Identity {
             subject: claims.subject().to_string(),
             label,
-            groups: self.choose_groups(info, Some(claims))?,
+            groups: choose_groups(&self.settings.groups_claim, info, Some(claims))?,
             refresh_token: tokens.refresh_token().map(|token| token.secret().clone()),
         })
     }
@@ -270,26 +185,6 @@ impl Provider {
         }
     }
 
-    /// The methods that are worth a try, the standard ones first.
-    fn list_auth_methods(&self) -> Vec<AuthMethod> {
-        let listed = self.metadata.token_endpoint_auth_methods_supported();
-        let secret = &self.settings.client_secret;
-        if secret.is_empty()
-            || listed.is_some_and(|all| !all.contains(&CoreClientAuthMethod::ClientSecretBasic))
-        {
-            return vec![AuthMethod::Post];
-        }
-        let mut methods = vec![AuthMethod::Basic];
-        if listed.is_some_and(|all| all.contains(&CoreClientAuthMethod::ClientSecretPost)) {
-            methods.push(AuthMethod::Post);
-        }
-        // A provider that decodes would call the request malformed, and so not refuse a wrong secret.
-        if !secret.contains('%') {
-            methods.push(AuthMethod::UnencodedBasic);
-        }
-        methods
-    }
-
     fn with_auth_method(mut self, method: AuthMethod) -> Result<Provider, Error> {
         let auth_type = if method == AuthMethod::Post { AuthType::RequestBody } else { AuthType::BasicAuth };
         self.client = self.client.set_auth_type(auth_type);
@@ -309,62 +204,12 @@ impl Provider {
         subject: &SubjectIdentifier,
         now_ms: u64,
     ) -> Result<Vec<String>, Error> {
-        let claims = self.verify(tokens, |_: Option<&Nonce>| Ok(()), now_ms)?;
+        let any_nonce = |_: Option<&Nonce>| Ok(());
+        let claims = id_token::verify(tokens, &self.metadata, &self.settings.client_id, any_nonce, now_ms)?;
         if claims.is_some_and(|claims| claims.subject() != subject) {
             return Err(Error::Subject);
         }
-        self.choose_groups(self.ask_user_info(tokens, subject).await, claims)
-    }
-
-    /// The usual scopes that the provider has, and the further ones.
-    fn choose_scopes(&self) -> Vec<&str> {
-        let mut scopes = match self.metadata.scopes_supported() {
-            Some(known) => {
-                let usual = ["profile", "email", OFFLINE_SCOPE, self.settings.groups_claim.as_str()];
-                usual.into_iter().filter(|scope| known.iter().any(|known| known.as_str() == *scope)).collect()
-            }
-            None => vec!["profile", OFFLINE_SCOPE],
-        };
-        scopes.extend(self.settings.scopes.iter().map(String::as_str).filter(|scope| *scope != "openid"));
-        scopes.sort_unstable();
-        scopes.dedup();
-        scopes
-    }
-
-    /// Returns the claims of the ID token, if the answer has one.
-    fn verify<'a>(
-        &self,
-        tokens: &'a Tokens,
-        nonce: impl NonceVerifier,
-        now_ms: u64,
-    ) -> Result<Option<&'a TokenClaims>, Error> {
-        let Some(token) = tokens.extra_fields().id_token() else { return Ok(None) };
-        let client_id = ClientId::new(self.settings.client_id.clone());
-        let verifier = CoreIdTokenVerifier::new_public_client(
-            client_id,
-            self.metadata.issuer().clone(),
-            self.metadata.jwks().clone(),
-        )
-        .set_allowed_algs(ALGORITHMS)
-        // The times are checked below, where the error can say by how much the clocks differ.
-        .set_time_fn(|| UNIX_EPOCH.into());
-        let claims = token.claims(&verifier, nonce)?;
-        let now_s = i64::try_from(now_ms / 1000).unwrap_or(i64::MAX);
-        let is_far = |time_s: i64| time_s.abs_diff(now_s) > MAX_SKEW.as_secs();
-        let issued_s = claims.issue_time().timestamp();
-        if is_far(issued_s) {
-            let minutes = (issued_s.abs_diff(now_s) + 30) / 60;
-            return Err(if issued_s > now_s {
-                Error::ClockAhead(minutes)
-            } else {
-                Error::ClockBehind(minutes)
-            });
-        }
-        let expires_s = claims.expiration().timestamp();
-        if expires_s < now_s && is_far(expires_s) {
-            return Err(Error::Expired);
-        }
-        Ok(Some(claims))
+        choose_groups(&self.settings.groups_claim, self.ask_user_info(tokens, subject).await, claims)
     }
 
     /// `None` if the provider has no such endpoint.
@@ -378,36 +223,6 @@ impl Provider {
         };
         Ok(Some(request.request_async(&self.http).await?))
     }
-
-    /// Userinfo comes first, because some providers copy the claims of a renewed ID token from the first one. No claim means no groups.
-    fn choose_groups(
-        &self,
-        info: Result<Option<InfoClaims>, Error>,
-        token: Option<&TokenClaims>,
-    ) -> Result<Vec<String>, Error> {
-        let name = &self.settings.groups_claim;
-        let of_token = token.and_then(|claims| claims.additional_claims().find_texts(name));
-        match info {
-            Ok(info) => Ok(info
-                .and_then(|info| info.additional_claims().find_texts(name))
-                .or(of_token)
-                .unwrap_or_default()),
-            Err(Error::Subject) => Err(Error::Subject),
-            Err(error) => of_token.ok_or(error),
-        }
-    }
-}
-
-fn choose_label(info: Option<&InfoClaims>, token: &TokenClaims) -> Option<String> {
-    let labels = [
-        info.and_then(|info| info.preferred_username()).map(|name| name.as_str()),
-        token.preferred_username().map(|name| name.as_str()),
-        info.and_then(|info| info.email()).map(|email| email.as_str()),
-        token.email().map(|email| email.as_str()),
-        info.and_then(|info| info.name()?.get(None)).map(|name| name.as_str()),
-        token.name().and_then(|name| name.get(None)).map(|name| name.as_str()),
-    ];
-    labels.into_iter().flatten().find(|label| !label.is_empty()).map(str::to_owned)
 }
 
 /// `openidconnect` panics at another length.
