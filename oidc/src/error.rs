@@ -36,7 +36,11 @@ pub enum Error {
     Expired,
     #[error("the provider has answered about another account than the one that was asked about")]
     Subject,
-    #[error("the provider refuses the client id or its secret; `gossamer provider set` changes them")]
+    /// Glewlwyd has the same answer for a wrong secret as for a flow that is not allowed.
+    #[error(
+        "the provider refuses the client id or its secret, or does not allow the client the authorization code flow with refresh tokens; \
+         check the client's settings there, and run `gossamer provider set` again"
+    )]
     Client,
     /// The provider's verdict on a code or refresh token.
     #[error("the provider refuses this sign-in: {0}")]

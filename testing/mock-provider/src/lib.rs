@@ -54,6 +54,8 @@ pub enum Fault {
     Subject,
     /// It refuses the client's secret.
     Secret,
+    /// It does not allow the client to redeem codes.
+    NoCodeFlow,
     /// It issues no refresh tokens.
     NoRefreshToken,
     /// Userinfo has a full name instead of a user name.
@@ -199,6 +201,9 @@ impl State {
         let expected = format!("Basic {}", BASE64.encode(format!("{CLIENT_ID}:{client_secret}").as_bytes()));
         if authorization != expected || self.fault == Some(Fault::Secret) {
             return Err("invalid_client");
+        }
+        if form.contains_key("code") && self.fault == Some(Fault::NoCodeFlow) {
+            return Err("unauthorized_client");
         }
         if form.contains_key("refresh_token") && self.fault == Some(Fault::OneRefusal) {
             self.fault = None;

@@ -142,6 +142,7 @@ async fn each_failure_names_its_cause() {
         (Some(Fault::Expiry), 0, "has expired"),
         (Some(Fault::Subject), 0, "another account"),
         (Some(Fault::Secret), 0, "client id or its secret"),
+        (Some(Fault::NoCodeFlow), 0, "authorization code flow"),
         (Some(Fault::Down), 0, "cannot be reached"),
         (None, 600, "10 minutes ahead"),
         (None, -7200, "120 minutes behind"),
