@@ -1,16 +1,21 @@
 //! The connection to the kernel: it is attached at a mount [`point`], and [`requests`] answers it in the types of [`convert`]. [`wait`] decides
 //! how long a call waits, [`entries`] how long the kernel keeps a name, and [`pages`] clears the kernel's caches.
+//! [`capabilities`], [`handles`], [`listing`] and [`xattrs`] have the longer answers.
 //! [`direct`] answers what needs no task, and [`busy_wait`] stays awake for the next request. In tests, [`stand_in`] takes the kernel's place.
 
 mod busy_wait;
+mod capabilities;
 mod convert;
 mod direct;
 mod entries;
+mod handles;
+mod listing;
 pub(crate) mod pages;
 pub(crate) mod point;
 mod requests;
 pub mod stand_in;
 mod wait;
+mod xattrs;
 
 use std::io;
 use std::os::fd::AsFd;

@@ -12,17 +12,16 @@ use fuser::asynchronous::{
     StatfsResponse, WriteData,
 };
 use fuser::{
-    Errno, FallocateFlags, FileHandle, FopenFlags, Forget, INodeNo, InitFlags, KernelConfig, LockOwner,
-    LockType, Mode, OpenFlags, Owner, RenameFlags, SecurityContext, WriteFlags, XattrFlags,
+    Errno, FallocateFlags, FileHandle, Forget, INodeNo, KernelConfig, LockOwner, LockType, Mode, OpenFlags,
+    Owner, RenameFlags, SecurityContext, WriteFlags, XattrFlags,
 };
 use gossamer_client::Bytes;
-use gossamer_client::mount::{CHUNK_BYTES, Replace};
+use gossamer_client::mount::Replace;
 use rustix::fs::{FileType, OFlags};
 
 use super::convert::{self, attr, entry, errno, has, name, new, purpose};
-use super::entries::Entries;
-use crate::acl::Acl;
-use crate::caller::Caller;
+use super::listing::Page;
+use super::{capabilities, handles, xattrs};
 use crate::content::attributes::Update;
 use crate::content::open::HandleId;
 use crate::content::room::SpaceMonitor;
@@ -34,32 +33,14 @@ use crate::names::change::New;
 use crate::names::hard_links::Linker;
 use crate::names::intent;
 use crate::names::spelling::Subject;
-use crate::node::{Node, NodeId};
-use crate::refusal;
+use crate::node::NodeId;
 use crate::state::FileSystem;
-
-/// Reads ahead, writes of mapped pages and releases that the kernel may have under way.
-const MAX_BACKGROUND_REQUESTS: u16 = 64;
-/// The least that a listed name takes together with its attributes.
-const LISTED_BYTES: usize = 160;
 
 pub(super) struct Requests(pub(super) Arc<FileSystem>);
 
 impl AsyncFilesystem for Requests {
     async fn init(&self, config: &mut KernelConfig) -> io::Result<()> {
-        let listings = InitFlags::FUSE_DO_READDIRPLUS
-            | InitFlags::FUSE_READDIRPLUS_AUTO
-            | InitFlags::FUSE_PARALLEL_DIROPS;
-        let wanted =
-            InitFlags::FUSE_POSIX_LOCKS | InitFlags::FUSE_FLOCK_LOCKS | (listings & config.capabilities());
-        // With this, the pieces of a direct write could be appended out of order, and no signal would end their wait.
-        config.remove_capabilities(InitFlags::FUSE_ASYNC_DIO);
-        // These only tune the speed.
-        let _ = config.set_max_write(CHUNK_BYTES as u32);
-        let _ = config.set_max_background(MAX_BACKGROUND_REQUESTS);
-        config
-            .add_capabilities(wanted)
-            .map_err(|lacking| io::Error::other(format!("the kernel lacks {lacking:?}")))
+        capabilities::negotiate(config)
     }
 
     async fn lookup(&self, cx: &Context, parent: INodeNo, part: &OsStr) -> Result<EntryResponse> {
@@ -154,7 +135,7 @@ impl AsyncFilesystem for Requests {
         let new = new(FileType::RegularFile, mode, owner);
         match self.wait(cx, self.0.create(name(cx, parent, part), new, purpose(flags), cx.pid())).await {
             Ok((made, handle)) => {
-                let opened = self.describe_open(made.id, handle, FopenFlags::empty());
+                let opened = handles::describe_new(&self.0, made.id, handle);
                 Ok((entry(cx, made), opened))
             }
             // Another client was quicker. This makes the kernel start over, and check the mode of that file.
@@ -205,11 +186,7 @@ impl AsyncFilesystem for Requests {
     async fn open(&self, cx: &Context, ino: INodeNo, flags: OpenFlags, _: bool) -> Result<OpenResponse> {
         let id = NodeId(ino.0);
         let handle = self.wait(cx, self.0.open(id, purpose(flags), cx.pid())).await?;
-        if self.0.with_node(id, |node| node.has_old_pages) == Ok(false) {
-            return Ok(self.describe_open(id, handle, FopenFlags::FOPEN_KEEP_CACHE));
-        }
-        self.0.pages.invalidate_attributes(id);
-        Ok(self.describe_open(id, handle, FopenFlags::empty()))
+        Ok(handles::describe_existing(&self.0, id, handle))
     }
 
     async fn read(
@@ -262,7 +239,8 @@ impl AsyncFilesystem for Requests {
     }
 
     async fn fsync(&self, cx: &Context, ino: INodeNo, fh: FileHandle, _: bool) -> Result<()> {
-        self.wait(cx, self.0.sync(HandleId(fh.0))).await.inspect_err(|errno| self.fail_flush(cx, ino, *errno))
+        let synced = self.wait(cx, self.0.sync(HandleId(fh.0))).await;
+        synced.inspect_err(|errno| handles::report_failed_sync(&self.0, cx, ino, *errno))
     }
 
     async fn flush(&self, cx: &Context, _: INodeNo, fh: FileHandle, owner: LockOwner) -> Result<()> {
@@ -336,7 +314,7 @@ impl AsyncFilesystem for Requests {
     }
 
     async fn opendir(&self, cx: &Context, ino: INodeNo, _: OpenFlags) -> Result<OpenResponse> {
-        Ok(opened(self.wait(cx, self.0.open_folder(NodeId(ino.0))).await?, FopenFlags::empty()))
+        self.wait(cx, self.0.open_folder(NodeId(ino.0))).await.map(handles::describe_folder)
     }
 
     async fn readdir(
@@ -345,17 +323,9 @@ impl AsyncFilesystem for Requests {
         ino: INodeNo,
         fh: FileHandle,
         offset: u64,
-        mut list: DirEntListBuilder,
+        list: DirEntListBuilder,
     ) -> Result<DirEntList> {
-        let listing = self.wait(cx, self.0.listing(NodeId(ino.0), HandleId(fh.0), offset)).await?;
-        let caller = Caller::new(cx.pid());
-        for (next, child) in (offset + 1..).zip(listing.iter().skip(offset as usize)) {
-            let kind = convert::kind(child.entry.metadata.mode);
-            if list.add(next, caller.show(Subject::File, &child.part), INodeNo(child.id.0), kind).is_err() {
-                break;
-            }
-        }
-        Ok(list.build())
+        self.wait(cx, Page::new(&self.0, cx, ino, fh, offset).fill_with_names(list)).await
     }
 
     async fn readdirplus(
@@ -364,29 +334,9 @@ impl AsyncFilesystem for Requests {
         ino: INodeNo,
         fh: FileHandle,
         offset: u64,
-        mut list: DirEntPlusListBuilder,
+        list: DirEntPlusListBuilder,
     ) -> Result<DirEntPlusList> {
-        let most = list.remaining_capacity() / LISTED_BYTES;
-        let (children, _paths) =
-            self.wait(cx, self.0.present_children(NodeId(ino.0), HandleId(fh.0), offset, most)).await?;
-        let caller = Caller::new(cx.pid());
-        let entries = Entries::listed(&caller, offset);
-        let mut state = self.0.state();
-        for (next, child) in children {
-            let counts = !child.is_dot();
-            let attributes = if counts {
-                state.enter(child.id, &child.entry, child.place);
-                self.0.attributes(&state, child.id).map_err(errno)?
-            } else {
-                self.0.describe(child.id, &Node::new(child.entry, child.place))
-            };
-            if list.add(next, caller.show(Subject::File, &child.part), &entries.describe(attributes)).is_err()
-            {
-                state.forget(child.id, counts.into());
-                break;
-            }
-        }
-        Ok(list.build())
+        self.wait(cx, Page::new(&self.0, cx, ino, fh, offset).fill_with_attributes(list)).await
     }
 
     async fn releasedir(&self, _: INodeNo, fh: FileHandle, _: OpenFlags) -> Result<()> {
@@ -395,7 +345,8 @@ impl AsyncFilesystem for Requests {
     }
 
     async fn fsyncdir(&self, cx: &Context, ino: INodeNo, _: FileHandle, _: bool) -> Result<()> {
-        self.wait(cx, self.0.settle()).await.inspect_err(|errno| self.fail_flush(cx, ino, *errno))
+        let synced = self.wait(cx, self.0.settle()).await;
+        synced.inspect_err(|errno| handles::report_failed_sync(&self.0, cx, ino, *errno))
     }
 
     async fn statfs(&self, cx: &Context, ino: INodeNo) -> Result<StatfsResponse> {
@@ -424,46 +375,10 @@ impl AsyncFilesystem for Requests {
         flags: XattrFlags,
         _: bool,
     ) -> Result<()> {
-        if let Some(acl) = Acl::named(&self.0, NodeId(ino.0), name, cx.pid()) {
-            return self.wait(cx, acl.write(Some(value))).await;
-        }
-        let stored = convert::xattr_name(cx.pid(), name);
-        if stored.is_err() && !convert::is_plain_acl(name, value) {
-            let why = format!("{name:?} is not stored: only attributes that begin with \"user.\" are");
-            refusal::warn(&self.0.path_of(NodeId(ino.0)), why);
-        }
-        let update = convert::xattr_update(&stored?, Some(value), flags);
-        self.wait(cx, self.0.update(NodeId(ino.0), update)).await.map(drop)
+        xattrs::set(self, cx, NodeId(ino.0), name, value, flags).await
     }
 
     async fn removexattr(&self, cx: &Context, ino: INodeNo, name: &OsStr) -> Result<()> {
-        if let Some(acl) = Acl::named(&self.0, NodeId(ino.0), name, cx.pid()) {
-            return self.wait(cx, acl.write(None)).await;
-        }
-        let update =
-            convert::xattr_update(&convert::xattr_name(cx.pid(), name)?, None, XattrFlags::XATTR_REPLACE);
-        self.wait(cx, self.0.update(NodeId(ino.0), update)).await.map(drop)
+        xattrs::remove(self, cx, NodeId(ino.0), name).await
     }
-}
-
-impl Requests {
-    /// The kernel keeps no pages of a dropped file, because it would show them to every process.
-    fn describe_open(&self, id: NodeId, handle: HandleId, flags: FopenFlags) -> OpenResponse {
-        opened(handle, if self.0.is_dropped(id) { FopenFlags::FOPEN_DIRECT_IO } else { flags })
-    }
-
-    /// Sees to it that a client of Samba learns of a failed `fsync`. Samba repeats one that was interrupted.
-    fn fail_flush(&self, cx: &Context, ino: INodeNo, errno: Errno) {
-        if errno != Errno::EINTR && Caller::new(cx.pid()).end_if_it_loses_errors() {
-            let cause = io::Error::from_raw_os_error(errno.code());
-            refusal::warn(
-                &self.0.path_of(NodeId(ino.0)),
-                format_args!("a flush has failed, so its client is disconnected: {cause}"),
-            );
-        }
-    }
-}
-
-fn opened(handle: HandleId, flags: FopenFlags) -> OpenResponse {
-    OpenResponse::new(FileHandle(handle.0), flags)
 }
