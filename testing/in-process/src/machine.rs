@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use anyhow::{Context, Result};
 use gossamer_client::{Client, Token, Trust, World};
@@ -13,7 +14,7 @@ use tempfile::TempDir;
 use tokio::runtime::{Builder, Runtime};
 use tokio_util::sync::CancellationToken;
 
-use crate::Waiter;
+use crate::{Traffic, Waiter};
 
 /// Disk space to keep free, less than on a real machine.
 pub const RESERVE_BYTES: u64 = 16 << 20;
@@ -60,7 +61,14 @@ impl Machine {
 
     /// A client of its own, as another program would have.
     pub fn connect(&self, key: Token) -> Result<Client> {
-        connect(&self.waiter, self.queue, key)
+        connect(&self.waiter, World::real(), self.queue, key)
+    }
+
+    /// The same, with a counter of its bytes.
+    pub fn connect_counted(&self, key: Token) -> Result<(Client, Traffic)> {
+        let traffic = Traffic::default();
+        let world = World { network: Arc::new(traffic.clone()), ..World::real() };
+        Ok((connect(&self.waiter, world, self.queue, key)?, traffic))
     }
 
     fn start_peer(&self) -> Result<Machine> {
@@ -82,7 +90,7 @@ impl Machine {
         let s3_url = bound.s3_url().context("the machine serves no S3")?;
         runtime.spawn(Box::pin(bound.run(CancellationToken::new())));
         Ok(Machine {
-            client: connect(&waiter, queue.grpc, token.clone())?,
+            client: connect(&waiter, World::real(), queue.grpc, token.clone())?,
             waiter,
             token,
             queue: queue.grpc,
@@ -121,7 +129,7 @@ fn configure(folder: &TempDir) -> Result<Config> {
     })
 }
 
-fn connect(waiter: &Waiter, queue: SocketAddr, key: Token) -> Result<Client> {
-    let plain = gossamer_client::Config::new(World::real(), vec![queue.to_string()]);
+fn connect(waiter: &Waiter, world: World, queue: SocketAddr, key: Token) -> Result<Client> {
+    let plain = gossamer_client::Config::new(world, vec![queue.to_string()]);
     waiter.wait(async { Client::new(gossamer_client::Config { trust: Trust::Cluster(key.into()), ..plain }) })
 }

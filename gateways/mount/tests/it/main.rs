@@ -4,13 +4,15 @@
 //! - [`step`]: the calls and their answers; [`dice`]: draws them
 //! - [`model`]: what they have to answer; [`mounts`]: what they do answer
 //! - [`script`]: compares the two, and shrinks a failure; [`kept`]: steps that show a former fault
-//! - [`room`]: mounts that run into a quota; [`requests`]: what calls ask of the cluster
+//! - [`room`]: mounts that run into a quota
+//! - [`requests`]: what calls ask of the cluster; [`costs`]: the bytes and log entries of changes to large files
 //!
 //! # What it does not guarantee
 //! - Anything about the kernel and its caches, concurrent calls, exclusive mounts, `fcntl` locks, times, or a cluster that fails.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod costs;
 mod covered;
 mod dice;
 mod kept;
