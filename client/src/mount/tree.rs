@@ -1,7 +1,8 @@
 //! The BLAKE3 of a file of which only some chunks change.
 //!
 //! BLAKE3 hashes a binary tree, in which each chunk is a subtree. A change needs the hashes of its own chunks, and those of the subtrees
-//! beside the way to the root. One level of the tree is stored with the file: the lowest one that fits into a small chunk.
+//! beside the way to the root. One level of the tree is stored with the file: the lowest one that is known, and fits into a small
+//! chunk. The number of its subtrees tells which one that is.
 
 use std::collections::BTreeMap;
 
@@ -27,25 +28,47 @@ pub(super) fn leaf(number: u64, content: &[u8]) -> ChainingValue {
     Hasher::new().set_input_offset(number * CHUNK_BYTES).update(content).finalize_non_root()
 }
 
-/// The stored level for this many chunks, and the number of its subtrees.
+/// The lowest level that can be stored for this many chunks, and the number of its subtrees.
 pub(super) fn stored(chunks: u64) -> (usize, u64) {
     let width = chunks.div_ceil(MAX_STORED).next_power_of_two();
     (width.ilog2() as usize, chunks.div_ceil(width))
 }
 
+/// The level of the root's two children.
+fn find_top_level(chunks: u64) -> usize {
+    chunks.max(2).next_power_of_two().ilog2() as usize - 1
+}
+
+/// The levels that can be stored, from the lowest, each with the number of its subtrees.
+fn list_storable_levels(chunks: u64) -> impl Iterator<Item = (usize, u64)> {
+    (stored(chunks).0..=find_top_level(chunks)).map(move |level| (level, chunks.div_ceil(1 << level)))
+}
+
 impl Tree {
     /// The caller has to check the result against the hash of the file.
     pub(super) fn decode(encoded: &[u8], chunks: u64) -> Self {
-        let (mut tree, (level, count)) = (Tree::default(), stored(chunks));
-        tree.level(level).extend((0..count).zip(encoded.as_chunks().0.iter().copied()));
+        let subtrees: &[ChainingValue] = encoded.as_chunks().0;
+        let mut tree = Tree::default();
+        if let Some((level, _)) =
+            list_storable_levels(chunks).find(|(_, count)| *count == subtrees.len() as u64)
+        {
+            tree.level(level).extend((0..).zip(subtrees.iter().copied()));
+        }
         tree
     }
 
     /// Empty if the file needs no tree, or something is [unknown](Tree::unknown).
     pub(super) fn encode(&mut self, chunks: u64) -> Bytes {
-        let (level, count) = stored(chunks);
-        let all: Option<Vec<_>> = (0..count).map(|at| self.subtree(level, at, chunks)).collect();
-        all.filter(|_| chunks > MAX_CHUNKS_WITHOUT).unwrap_or_default().concat().into()
+        if chunks <= MAX_CHUNKS_WITHOUT {
+            return Bytes::new();
+        }
+        for (level, count) in list_storable_levels(chunks) {
+            let all: Option<Vec<_>> = (0..count).map(|at| self.subtree(level, at, chunks)).collect();
+            if let Some(all) = all {
+                return all.concat().into();
+            }
+        }
+        Bytes::new()
     }
 
     /// Forgets all that depends on a chunk.
@@ -72,10 +95,10 @@ impl Tree {
         self.level(level).insert(at, hash);
     }
 
-    /// The chunks that have to be [set](Tree::set) before root and stored level are known, in order.
+    /// The chunks that have to be [set](Tree::set) before the root is known, in order.
     pub(super) fn unknown(&self, chunks: u64) -> Vec<u64> {
-        let (mut unknown, (level, count)) = (Vec::new(), stored(chunks));
-        (0..count).for_each(|at| self.find_unknown(level, at, chunks, &mut unknown));
+        let mut unknown = Vec::new();
+        (0..2).for_each(|at| self.find_unknown(find_top_level(chunks), at, chunks, &mut unknown));
         unknown
     }
 
@@ -94,7 +117,7 @@ impl Tree {
 
     /// The hash of the file, unless something is unknown.
     pub(super) fn root(&mut self, chunks: u64) -> Option<Hash> {
-        let below = chunks.next_power_of_two().ilog2().checked_sub(1)? as usize;
+        let below = find_top_level(chunks);
         let (left, right) = (self.subtree(below, 0, chunks)?, self.subtree(below, 1, chunks)?);
         Some(Hash::from(*merge_subtrees_root(&left, &right, Mode::Hash).as_bytes()))
     }
@@ -124,6 +147,7 @@ mod tests {
     use super::*;
 
     /// A stored tree follows changes and new sizes like a new one, also where its level changes, and a small change needs few chunks.
+    /// A file that shrinks keeps its level.
     #[test]
     fn equals_a_new_tree() {
         let complete = |tree: &mut Tree, leaves: &[ChainingValue]| {
@@ -133,17 +157,22 @@ mod tests {
         };
         let mut fresh = (0u64..).map(|number| *Hash::of(&number.to_le_bytes()).as_bytes());
         let (mut leaves, mut tree) = (Vec::new(), Tree::default());
-        for chunks in [9, 16, 17, 2048, 2049, 2050, 4097, 4099, 4096, 2047, 10] {
-            tree.forget_from(chunks.min(leaves.len() as u64));
+        let growing = [(9, 1), (16, 1), (17, 1), (2048, 1), (2049, 2), (2050, 2), (4097, 4), (4099, 4)];
+        for (chunks, width) in growing.into_iter().chain([(4096, 4), (2047, 4), (10, 4)]) {
+            let former_chunks = leaves.len() as u64;
+            tree.forget_from(chunks.min(former_chunks));
             leaves.resize_with(chunks as usize, || fresh.next().unwrap());
-            assert_eq!(complete(&mut tree, &leaves).0, complete(&mut Tree::default(), &leaves).0);
+            let new_chunks = chunks.saturating_sub(former_chunks) as usize;
+            let (root, hashed) = complete(&mut tree, &leaves);
+            assert_eq!(root, complete(&mut Tree::default(), &leaves).0);
+            assert!(hashed < new_chunks + 4, "{hashed} of {chunks}");
             let encoded = tree.encode(chunks);
             assert!((1..=INLINE_BYTES).contains(&encoded.len()));
             tree = Tree::decode(&encoded, chunks);
             leaves[5] = fresh.next().unwrap();
             tree.forget(5);
             let expected = complete(&mut Tree::default(), &leaves).0;
-            assert_eq!(complete(&mut tree, &leaves), (expected, 1 << stored(chunks).0));
+            assert_eq!(complete(&mut tree, &leaves), (expected, width));
         }
     }
 }
