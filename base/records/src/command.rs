@@ -102,7 +102,10 @@ impl v1::Command {
     fn own_chunk(&self) -> Option<&Bytes> {
         let content = match self.kind.as_ref()? {
             Kind::Put(put) => &put.data,
-            Kind::Commit(commit) => &commit.revision.as_ref()?.tree,
+            Kind::Commit(v1::Commit { revision: Some(revision), .. }) if !revision.tree.is_empty() => {
+                &revision.tree
+            }
+            Kind::Commit(commit) => &commit.tree,
             _ => return None,
         };
         Some(content).filter(|content| !content.is_empty())

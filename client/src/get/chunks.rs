@@ -8,9 +8,18 @@ use tokio::sync::mpsc;
 use super::GetError;
 use super::nodes::Nodes;
 use super::part::Part;
-use crate::{Client, Info, Silent};
+use crate::{Client, Info, Object, Silent};
 
 impl Client {
+    /// Returns the hash tree that is stored with the chunks of an object. It is empty if there is none.
+    pub async fn read_tree(&self, object: &Object) -> Result<Bytes, GetError> {
+        let mut tree = Bytes::new();
+        if let Some(chunk) = object.record.tree_chunk() {
+            Box::pin(self.fetch_chunks(&object.info, 0, &[chunk], |content| tree = content)).await?;
+        }
+        Ok(tree)
+    }
+
     /// Passes up to [`PART_CHUNKS`] chunks to `each`, in order and checked. Those of the content must be consecutive from number `first`.
     pub(crate) async fn fetch_chunks(
         &self,

@@ -74,6 +74,7 @@ pub use rollback::RollbackLease;
 pub(crate) use session::fit_label;
 pub use session::{Lease, Session, SessionId};
 pub use stage::Staged;
+pub(crate) use tree::Tree;
 pub use volume::{Change, Cursor, Feed, Lookup, Space, Volume};
 pub use writable::Writable;
 pub use write_only::WriteOnly;

@@ -21,7 +21,7 @@ const MAX_CHUNKS_WITHOUT: u64 = 8;
 
 /// The known subtrees of a file with at least two chunks, by level and position. One of level `n` has up to 2^n chunks.
 #[derive(Debug, Default)]
-pub(super) struct Tree(Vec<BTreeMap<u64, ChainingValue>>);
+pub(crate) struct Tree(Vec<BTreeMap<u64, ChainingValue>>);
 
 /// Hashes a chunk as part of its file.
 pub(super) fn leaf(number: u64, content: &[u8]) -> ChainingValue {
@@ -58,7 +58,7 @@ impl Tree {
     }
 
     /// Empty if the file needs no tree, or something is [unknown](Tree::unknown).
-    pub(super) fn encode(&mut self, chunks: u64) -> Bytes {
+    pub(crate) fn encode(&mut self, chunks: u64) -> Bytes {
         if chunks <= MAX_CHUNKS_WITHOUT {
             return Bytes::new();
         }
@@ -91,7 +91,7 @@ impl Tree {
     }
 
     /// Nothing may be known of its chunks.
-    pub(super) fn set_subtree(&mut self, level: usize, at: u64, hash: ChainingValue) {
+    pub(crate) fn set_subtree(&mut self, level: usize, at: u64, hash: ChainingValue) {
         self.level(level).insert(at, hash);
     }
 

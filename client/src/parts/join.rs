@@ -6,7 +6,7 @@ use gossamer_proto::limits::{CHUNK_BYTES, READ_TOGETHER};
 use gossamer_proto::v1;
 
 use super::stored::StoredSource;
-use super::whole::{Tree, hash_of_parts};
+use super::whole::{Tree, WholeHash};
 use crate::get::GetError;
 use crate::memory::Room;
 use crate::{Client, Joined, Kind, Object, ObjectOptions, PutError, SourceError, StatError, Stored};
@@ -80,29 +80,31 @@ pub async fn join(
     if size == 0 || !are_whole(&parts) {
         return Ok(client.put_object(name, StoredSource::new(client, parts, given, room), options).await?);
     }
-    let (mut chunks, mut trees, mut begin) = (Vec::new(), Vec::new(), 0);
+    let mut chunks = Vec::new();
+    let mut whole = WholeHash::default();
+    let mut begin = 0;
     for part in &parts {
         chunks.extend(client.chunks_of(part).await?);
         let known = Tree::decode(&part.given.tree);
-        trees.push(if known.is_at(begin) || parts.len() == 1 {
+        whole.append(if known.is_at(begin) || parts.len() == 1 {
             known
         } else {
             // Usually the last part, which is shorter than the others.
             let read = StoredSource::new(client, vec![part.clone()], given, room.clone());
-            tree(&read, begin, part.info.size).await?
+            hash_part(&read, begin, part.info.size).await?
         });
         begin += part.info.size;
     }
-    let blake3 = match &parts[..] {
-        [single] => single.info.blake3,
-        _ => hash_of_parts(trees).ok_or(JoinError::Hash)?,
+    let (tree, blake3) = match &parts[..] {
+        [single] => (client.read_tree(single).await?, single.info.blake3),
+        _ => (whole.encode_tree(size), whole.finish().ok_or(JoinError::Hash)?),
     };
     let source = StoredSource::new(client, parts, given, room);
-    Ok(client.put_joined(name, Joined { size, blake3, chunks }, source, options).await?)
+    Ok(client.put_joined(name, Joined { size, blake3, chunks }, tree, source, options).await?)
 }
 
 /// Reads a part again to compute its tree.
-async fn tree(part: &StoredSource, begin: u64, size: u64) -> Result<Tree, SourceError> {
+async fn hash_part(part: &StoredSource, begin: u64, size: u64) -> Result<Tree, SourceError> {
     let mut tree = Tree::at(begin);
     for offset in (0..size).step_by(CHUNK_BYTES) {
         let length = (size - offset).min(CHUNK_BYTES as u64) as usize;

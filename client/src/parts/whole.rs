@@ -6,8 +6,12 @@
 
 use blake3::Hasher;
 use blake3::hazmat::{ChainingValue, HasherExt, Mode, merge_subtrees_non_root, merge_subtrees_root};
+use bytes::Bytes;
+use gossamer_proto::chunk_list::content_chunks;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::CHUNK_BYTES;
+
+use crate::mount;
 
 /// Bytes of an encoded subtree: number of MiB, and hash.
 const ENCODED_BYTES: usize = 8 + 32;
@@ -99,6 +103,8 @@ pub(crate) struct WholeHash {
     before: Tree,
     /// Kept apart, because joining it could give the root, which is hashed in another way.
     last: Option<Subtree>,
+    /// All subtrees, as they came.
+    unjoined: mount::Tree,
 }
 
 impl WholeHash {
@@ -107,7 +113,15 @@ impl WholeHash {
             if let Some(previous) = self.last.replace(subtree) {
                 self.before.add(previous);
             }
+            if let Some(level) = subtree.length.checked_ilog2() {
+                self.unjoined.set_subtree(level as usize, self.before.end() >> level, subtree.hash);
+            }
         }
+    }
+
+    /// Returns the subtrees to store with a content of this size, so that a mount can change it without reading it all.
+    pub(crate) fn encode_tree(&mut self, size: u64) -> Bytes {
+        std::mem::take(&mut self.unjoined).encode(content_chunks(size))
     }
 
     /// `None` unless there were at least two parts.
@@ -119,13 +133,6 @@ impl WholeHash {
             .fold(self.last?.hash, |right, left| merge_subtrees_non_root(&left.hash, &right, Mode::Hash));
         Some(Hash::from(*merge_subtrees_root(&first.hash, &right, Mode::Hash).as_bytes()))
     }
-}
-
-/// The BLAKE3 of a content that consists of these parts, at least two.
-pub(super) fn hash_of_parts(parts: Vec<Tree>) -> Option<Hash> {
-    let mut whole = WholeHash::default();
-    parts.into_iter().for_each(|part| whole.append(part));
-    whole.finish()
 }
 
 #[cfg(test)]
@@ -149,8 +156,9 @@ mod tests {
                     continue;
                 }
                 let parts = content.chunks(part * MIB).enumerate();
-                let parts: Vec<Tree> = parts.map(|(at, bytes)| tree(at * part * MIB, bytes)).collect();
-                assert_eq!(hash_of_parts(parts), Some(Hash::of(content)), "{part} MiB, {length} bytes");
+                let mut whole = WholeHash::default();
+                parts.for_each(|(at, bytes)| whole.append(tree(at * part * MIB, bytes)));
+                assert_eq!(whole.finish(), Some(Hash::of(content)), "{part} MiB, {length} bytes");
             }
         }
         assert_eq!(Tree::of_part(3, 5 << 20), Some(Tree::at(10 << 20)));

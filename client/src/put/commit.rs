@@ -62,6 +62,7 @@ impl Upload<'_> {
             object: source.object(),
             lock: self.put.lock,
             revision: self.revision.take(),
+            tree: self.tree.clone(),
         };
         let (mut resends, mut refusals) = (0, 0);
         loop {

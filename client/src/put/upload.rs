@@ -31,6 +31,8 @@ pub(super) struct Upload<'a> {
     pub(super) budget: RetryBudget<'a>,
     pub(super) ticket: Option<UploadTicket>,
     pub(super) revision: Option<Box<Revision>>,
+    /// The hash tree for the commit, unless `revision` has it.
+    pub(super) tree: Bytes,
     openings: u64,
     /// A commit was sent and may have been carried out. From then on the condition is not checked early, because our own commit
     /// may be what broke it.
@@ -57,7 +59,8 @@ impl<'a> Put<'a> {
     ) -> Result<Stored, PutError> {
         let mut upload = Upload::new(self, source.length());
         let mut arrived = ArrivedChunks::new();
-        let reader = upload.deliver_all(source, first, &mut arrived).await?;
+        let mut reader = upload.deliver_all(source, first, &mut arrived).await?;
+        upload.tree = reader.encode_tree();
         let (content, source) = reader.finish(arrived.hashes).await?;
         let (chunks, lists) = upload.deliver_lists(&content.hashes).await?;
         let written = upload.commit(&content, &chunks, &lists, source).await?;
@@ -89,6 +92,7 @@ impl<'a> Upload<'a> {
             budget,
             ticket: None,
             revision: put.revision.clone(),
+            tree: Bytes::new(),
             openings: 0,
             // Another client of this session may have sent a commit already.
             committing: put.is_shared(),

@@ -167,6 +167,11 @@ impl<'a> Reader<'a> {
         Ok(piece.len() < CHUNK_BYTES || self.source.length() == Some(self.size))
     }
 
+    /// Returns the hash tree of the content, once all of that is read.
+    pub(super) fn encode_tree(&mut self) -> Bytes {
+        self.whole.encode_tree(self.size)
+    }
+
     /// Ends the read. Checks that the source has not changed, and returns it with the description of the content.
     pub(super) async fn finish(self, hashes: Vec<Hash>) -> Result<(Content, &'a mut dyn Source), PutError> {
         self.source.check().await.map_err(|error| self.put.unreadable(error))?;

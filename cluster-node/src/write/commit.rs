@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use gossamer_proto::chunk_list;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::{HASHES_PER_CHUNK, SEAL_PAUSE, SEALS};
 use gossamer_proto::placement::is_bulk;
 use gossamer_proto::trace::{self, Stage};
 use gossamer_proto::v1::{self, command, outcome::Kind};
+use gossamer_proto::{chunk_list, level};
 use tokio::time::error::Elapsed;
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -39,8 +39,11 @@ pub(super) async fn commit(
 ) -> Result<Kind, Stop> {
     answer::check_name(&task.name)?;
     let operation = answer::check_operation(task.operation.clone())?;
-    let command =
-        v1::Command { operation: Some(operation), kind: Some(command::Kind::Commit(record(&task))) };
+    let mut commit = record(&task);
+    if context.node.catalogue.level() >= level::UPLOAD_TREES {
+        commit.tree = task.tree;
+    }
+    let command = v1::Command { operation: Some(operation), kind: Some(command::Kind::Commit(commit)) };
     seal_and_propose(context, command, &task.upload_id, &task.name, term, deadline).await
 }
 

@@ -160,6 +160,9 @@ pub const MIRRORED_PROPERTIES: u32 = 5;
 /// The first level at which a node can be a far replica (ADR 134).
 pub const FAR_REPLICAS: u32 = 5;
 
+/// The first level at which every upload can store a hash tree, and not only that of a mount (ADR 171).
+pub const UPLOAD_TREES: u32 = 5;
+
 /// The first level at which there are [transactions](crate::transaction).
 pub const TRANSACTIONS: u32 = 5;
 

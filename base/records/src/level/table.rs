@@ -279,6 +279,8 @@ pub const LEVELS: &[Level] = &[
             // Parity.
             ("Placement", &[500, 501, 502, 503]),
             ("FormerTable", &[1, 2, 3]),
+            // The hash trees of uploads.
+            ("Commit", &[740]),
             // Partners.
             ("Command", &[400]),
             ("Commit", &[400]),

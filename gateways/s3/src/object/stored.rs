@@ -79,6 +79,7 @@ pub(crate) async fn store_again(
         return Ok(client.put_object(&name, source, options).await?);
     }
     let chunks = reader.chunks_of(&object).await?;
+    let tree = reader.read_tree(&object).await?;
     let source = StoredSource::new(&reader, vec![object], given, room);
-    Ok(client.put_joined(&name, Joined { size, blake3, chunks }, source, options).await?)
+    Ok(client.put_joined(&name, Joined { size, blake3, chunks }, tree, source, options).await?)
 }

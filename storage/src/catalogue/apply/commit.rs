@@ -2,6 +2,7 @@
 
 use gossamer_records::hash::Hash;
 use gossamer_records::level::Rules;
+use gossamer_records::patch::SizedChunk;
 use gossamer_records::{chunk_list, name, v1};
 use gossamer_world::known_bug::{self, KnownBug};
 
@@ -29,7 +30,7 @@ pub(super) fn apply(
         return Ok(Applied::SealAgain);
     }
     let created_ms = overwrite::created_ms(draft, context, &commit.name, &commit.object);
-    let record = v1::FileRecord {
+    let mut record = v1::FileRecord {
         version: context.at.index,
         ordinal: context.ordinal,
         size: commit.size,
@@ -43,10 +44,13 @@ pub(super) fn apply(
         lock: commit.lock,
         ..Default::default()
     };
+    if !commit.tree.is_empty() {
+        record.tree = SizedChunk::of(&commit.tree).appended_to(&[]);
+    }
     revision::write(draft, context, &commit.name, found.as_ref(), record, commit.revision.as_deref())
 }
 
-/// Returns whether name and hash are valid, and a file of this size can have this list of chunks.
+/// Returns whether name and hash are valid, and a file of this size can have this list of chunks, and this tree.
 fn is_valid(rules: &Rules, commit: &v1::Commit) -> bool {
     let Some(named) = chunk_list::count(commit.size, commit.depth) else { return false };
     rules.names.check_record(&commit.name).is_ok()
@@ -54,6 +58,8 @@ fn is_valid(rules: &Rules, commit: &v1::Commit) -> bool {
         && commit.blake3.len() == Hash::BYTES
         && named <= rules.hashes_inline
         && commit.chunks.len() as u64 == named * Hash::BYTES as u64
+        && commit.tree.len() <= rules.inline_bytes
+        && commit.tree.len().div_ceil(Hash::BYTES) as u64 <= chunk_list::content_chunks(commit.size)
 }
 
 /// Returns whether enough nodes still hold the chunks: voters, partner and placement are the same as when they were
