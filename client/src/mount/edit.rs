@@ -73,7 +73,7 @@ impl Edit {
     pub(super) fn check(&self) -> Result<(), MountError> {
         let end = self.written().try_fold(0, |end, range| (range.start >= end).then_some(range.end));
         let is_in_place =
-            |(number, staged): (&u64, &Staged)| *number == staged.number && *number < self.size / CHUNK_BYTES;
+            |(number, staged): (&u64, &Staged)| *number == staged.number && staged.range().end <= self.size;
         if self.size > FILE_BYTES {
             Err(MountError::TooLarge)
         } else if self.encoded_xattrs().len() > XATTR_BYTES {

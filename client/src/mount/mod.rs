@@ -7,7 +7,7 @@
 //! - [`Session`]: changes `names`, and has [`Lease`]s, which `renewal`s keep; `locks`: asks about those of other mounts
 //! - [`NameChanger`]: removes, renames and links names, and gets the feed with the answer
 //! - [`Edit`]: a change of a file, which `write` sends whole or as patches, or for which it will `revise` some chunks; [`Staged`]: chunks
-//!   that are sent ahead; `tree`: keeps the BLAKE3 of the whole true; `marks`: where a save ends
+//!   that are sent ahead, or shared with an [`Original`]; `tree`: keeps the BLAKE3 of the whole true; `marks`: where a save ends
 //! - `patch`: makes a patch, from which it will `trim` unchanged bytes, and for which it hashes only some `pieces` of a chunk
 //! - `extras`: the extended attributes and access times that answers have brought; `holes`: the hashes of zeros
 //! - `reservation`: the room for writes that a mount accepts
@@ -47,6 +47,7 @@ mod reservation;
 mod revise;
 mod rollback;
 mod session;
+mod share;
 mod stage;
 mod tree;
 mod trim;
@@ -73,6 +74,7 @@ pub use reservation::Reserving;
 pub use rollback::RollbackLease;
 pub(crate) use session::fit_label;
 pub use session::{Lease, Session, SessionId};
+pub use share::Original;
 pub use stage::Staged;
 pub(crate) use tree::Tree;
 pub use volume::{Change, Cursor, Feed, Lookup, Space, Volume};

@@ -15,6 +15,7 @@ use gossamer_proto::transport::local_port::HashedChunk;
 use gossamer_proto::v1::FileRecord;
 use gossamer_world::network::BoxFuture;
 
+use super::share::{add_staged_subtrees, find_copied_hash, list_originals};
 use super::tree::{Tree, leaf};
 use super::{CHUNK_BYTES, Edit, File, MountError, Volume};
 use crate::put::{Put, Revising};
@@ -52,7 +53,11 @@ impl<'a> Edited<'a> {
         let beneath = match (self.edit.staged.get(&number), ranges.values().next()) {
             (_, Some(whole)) if is_covered && ranges.len() == 1 => return Ok(whole.clone()),
             _ if is_covered => Bytes::new(),
-            (Some(staged), _) => staged.read(self.volume).await?,
+            (Some(staged), _) if staged.fills_chunk(self.edit.size) => staged.read(self.volume).await?,
+            (Some(staged), _) => {
+                let short = staged.read(self.volume).await?;
+                lay_over(self.volume.read(self.base, kept).await?, range.clone(), [(&range.start, &short)])
+            }
             (None, None) if kept.is_empty() => ZEROS.bytes().clone(),
             (None, _) => self.volume.read(self.base, kept).await?,
         };
@@ -96,10 +101,13 @@ impl<'a> Edited<'a> {
         if self.hole().any(|number| chunks[number as usize] == ZEROS.hash()) && sent.insert(ZEROS.hash()) {
             upload.send(vec![ZEROS.clone()]).await?;
         }
-        let (blake3, encoded) = match &mut tree {
-            Some(tree) => (self.complete(tree).await?, tree.encode(count)),
-            None => (chunks[0], Bytes::new()),
+        let blake3 = match (find_copied_hash(self.edit), &mut tree) {
+            (Some(copied), _) => copied,
+            (None, Some(tree)) => self.complete(tree).await?,
+            (None, None) => chunks[0],
         };
+        let encoded = tree.as_mut().map(|tree| tree.encode(count)).unwrap_or_default();
+        upload.name_originals(list_originals(self.edit));
         Ok((upload.commit(Joined { size: self.edit.size, blake3, chunks }, encoded, &mut self).await?, tree))
     }
 
@@ -124,8 +132,12 @@ impl<'a> Edited<'a> {
         }
         hashes.resize(count as usize, ZEROS.hash());
         for (number, staged) in &edit.staged {
-            hashes[*number as usize] = staged.hash;
-            changed.remove(number);
+            if staged.fills_chunk(edit.size) {
+                hashes[*number as usize] = staged.hash;
+                changed.remove(number);
+            } else {
+                changed.insert(*number);
+            }
         }
         changed.extend(edit.written_chunks());
         Ok((hashes, changed.into_iter().collect()))
@@ -150,13 +162,13 @@ impl<'a> Edited<'a> {
         };
         resized.into_iter().for_each(|number| tree.forget_from(number));
         self.volume.holes().fill(&mut tree, self.hole());
-        self.edit.staged.iter().for_each(|(number, staged)| tree.set(*number, staged.leaf));
+        add_staged_subtrees(&mut tree, self.edit);
         self.edit.written_chunks().into_iter().for_each(|number| tree.forget(number));
         Ok(tree)
     }
 
     /// The tree of the base. It is empty if none is stored, or if that does not give the hash of the file.
-    async fn stored_tree(self) -> Result<Tree, MountError> {
+    pub(super) async fn stored_tree(self) -> Result<Tree, MountError> {
         let (Edited { volume, base, .. }, base_size) = (self, self.base.record().base_size());
         let Some(chunk) = base.record().tree_chunk().filter(|_| base_size > CHUNK_BYTES) else {
             return Ok(Tree::default());

@@ -1,33 +1,47 @@
-//! Sends chunks ahead of the write that names them. They form a temporary file, so no Collect frees them, and every leader has them.
+//! Chunks that a later write names: sent ahead, or [shared](super::share) with another file. They form a temporary file, so no Collect frees
+//! them, and every leader has them.
 
 use std::fmt;
+use std::ops::Range;
 use std::sync::Arc;
 
-use blake3::hazmat::ChainingValue;
 use bytes::Bytes;
 use gossamer_proto::hash::Hash;
+use gossamer_proto::patch::chunk_range;
 use gossamer_proto::transport::local_port::HashedChunk;
 use tokio::runtime::Handle;
 
 use super::revise::Edited;
-use super::tree::leaf;
+use super::share::Origin;
+use super::tree::{Tree, leaf};
 use super::{CHUNK_BYTES, Edit, File, MountError, Session, Volume};
 use crate::put::Revising;
 use crate::{Condition, Joined};
 
-/// One whole chunk that the cluster holds for a session, until all that were staged with it are dropped.
+/// One chunk that the cluster holds for a session, until all that were staged with it are dropped. It is whole, unless it is the last one
+/// of a copied file.
 #[derive(Clone)]
 pub struct Staged {
     pub(super) number: u64,
     pub(super) hash: Hash,
-    pub(super) leaf: ChainingValue,
-    batch: Arc<Batch>,
+    pub(super) batch: Arc<Batch>,
 }
 
-struct Batch {
-    file: File,
-    first: u64,
-    session: Session,
+/// Chunks that were staged together.
+pub(super) struct Batch {
+    pub(super) file: File,
+    /// The number of its first chunk in the file that is written.
+    pub(super) first: u64,
+    /// The known subtrees of these chunks, at their places in that file.
+    pub(super) tree: Tree,
+    pub(super) origin: Origin,
+    pub(super) temporary: Temporary,
+}
+
+/// Removes a temporary file when it is dropped.
+pub(super) struct Temporary {
+    name: String,
+    pub(super) session: Session,
     runtime: Handle,
 }
 
@@ -48,11 +62,12 @@ impl Session {
         };
         let (leaves, chunks): (Vec<_>, Vec<_>) = self.volume.client.0.world.blocking.run(hash).await;
         let file = self.noting_end(Box::pin(self.store_batch(name, &chunks)).await)?;
-        let batch = Arc::new(Batch { file, first, session: self.clone(), runtime: Handle::current() });
-        let each = (first..).zip(leaves).zip(chunks);
-        Ok(each
-            .map(|((number, leaf), chunk)| Staged { number, hash: chunk.hash(), leaf, batch: batch.clone() })
-            .collect())
+        let mut tree = Tree::default();
+        (first..).zip(leaves).for_each(|(number, leaf)| tree.set(number, leaf));
+        let temporary = Temporary::new(self, file.name());
+        let batch = Arc::new(Batch { file, first, tree, origin: Origin::Upload, temporary });
+        let each = (first..).zip(chunks);
+        Ok(each.map(|(number, chunk)| Staged { number, hash: chunk.hash(), batch: batch.clone() }).collect())
     }
 
     /// Reads a staged chunk back.
@@ -76,6 +91,16 @@ impl Session {
 }
 
 impl Staged {
+    /// The bytes that it covers in the file that is written.
+    pub(super) fn range(&self) -> Range<u64> {
+        chunk_range(self.number, self.batch.first * CHUNK_BYTES + self.batch.file.size())
+    }
+
+    /// Whether it is all of its chunk in a file of this size.
+    pub(super) fn fills_chunk(&self, size: u64) -> bool {
+        self.range() == chunk_range(self.number, size)
+    }
+
     pub(super) async fn read(&self, volume: &Volume) -> Result<Bytes, MountError> {
         let offset = (self.number - self.batch.first) * CHUNK_BYTES;
         volume.read(&self.batch.file, offset..offset + CHUNK_BYTES).await
@@ -88,12 +113,19 @@ impl fmt::Debug for Staged {
     }
 }
 
-impl Drop for Batch {
+impl Temporary {
+    pub(super) fn new(session: &Session, name: &str) -> Temporary {
+        Temporary { name: name.to_owned(), session: session.clone(), runtime: Handle::current() }
+    }
+}
+
+impl Drop for Temporary {
     fn drop(&mut self) {
-        let (session, file) = (self.session.clone(), self.file.clone());
-        if !session.is_ended() {
+        if !self.session.is_ended() {
+            let session = self.session.clone();
+            let name = std::mem::take(&mut self.name);
             // If this fails, the file goes with the session.
-            self.runtime.spawn(async move { session.remove(file.name()).await });
+            self.runtime.spawn(async move { session.remove(&name).await });
         }
     }
 }

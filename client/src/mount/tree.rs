@@ -5,6 +5,7 @@
 //! chunk. The number of its subtrees tells which one that is.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use blake3::Hasher;
 use blake3::hazmat::{ChainingValue, HasherExt, Mode, merge_subtrees_non_root, merge_subtrees_root};
@@ -93,6 +94,16 @@ impl Tree {
     /// Nothing may be known of its chunks.
     pub(crate) fn set_subtree(&mut self, level: usize, at: u64, hash: ChainingValue) {
         self.level(level).insert(at, hash);
+    }
+
+    /// Takes the subtrees of another file that lie within these chunks. Nothing may be known of those.
+    pub(super) fn copy_from(&mut self, other: &Tree, chunks: Range<u64>) {
+        for (level, known) in other.0.iter().enumerate() {
+            let within = chunks.start.div_ceil(1 << level)..chunks.end >> level;
+            if !within.is_empty() {
+                self.level(level).extend(known.range(within));
+            }
+        }
     }
 
     /// The chunks that have to be [set](Tree::set) before the root is known, in order.

@@ -59,6 +59,7 @@ impl Upload<'_> {
             chunks: Hash::join(chunks),
             depth: u32::from(!lists.is_empty()),
             attributes: self.put.attributes.map(Into::into),
+            originals: self.originals.clone(),
             object: source.object(),
             lock: self.put.lock,
             revision: self.revision.take(),

@@ -28,6 +28,11 @@ impl<'a> Revising<'a> {
         Box::pin(self.0.deliver(&mut Window { chunks, ..Window::default() })).await
     }
 
+    /// Tells the leader of files whose chunks the commit shares. A key that may read them need not send those.
+    pub(crate) fn name_originals(&mut self, names: Vec<String>) {
+        self.0.originals = names;
+    }
+
     /// Returns the new record without its metadata. `source` is read as in [`Client::put_joined`].
     pub(crate) async fn commit(
         &mut self,

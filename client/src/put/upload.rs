@@ -29,6 +29,8 @@ pub(super) struct Upload<'a> {
     pub(super) others_size: Option<u64>,
     quota: QuotaCheck,
     pub(super) budget: RetryBudget<'a>,
+    /// As in the commit.
+    pub(super) originals: Vec<String>,
     pub(super) ticket: Option<UploadTicket>,
     pub(super) revision: Option<Box<Revision>>,
     /// The hash tree for the commit, unless `revision` has it.
@@ -90,6 +92,7 @@ impl<'a> Upload<'a> {
             others_size: None,
             quota: QuotaCheck::NoQuota,
             budget,
+            originals: Vec::new(),
             ticket: None,
             revision: put.revision.clone(),
             tree: Bytes::new(),

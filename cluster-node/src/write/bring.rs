@@ -6,11 +6,22 @@ use std::collections::BTreeSet;
 use gossamer_proto::hash::Hash;
 use gossamer_proto::limits::HAVE_HASHES;
 use gossamer_proto::rights::{EVERYTHING, MEMBER, Rights};
-use gossamer_proto::v1;
+use gossamer_proto::{name, v1};
 
 use super::WriteContext;
 use super::answer::{self, Stop};
 use crate::storage::extents::ChunkError;
+
+/// The chunks of further originals have to be sent.
+const MAX_ORIGINALS: usize = 8;
+
+/// Where a client says that the chunks of its commit come from.
+#[derive(Clone, Copy)]
+pub(super) struct Upload<'a> {
+    pub(super) id: &'a [u8],
+    /// The names of files that have some of them.
+    pub(super) originals: &'a [String],
+}
 
 /// Whether this client has to send the chunks itself. A client that may read everything does not.
 pub(super) fn must_send_chunks(context: &WriteContext, by: u64) -> bool {
@@ -26,19 +37,23 @@ pub(super) fn must_send_chunks(context: &WriteContext, by: u64) -> bool {
 pub(super) async fn unsent(
     context: &WriteContext,
     by: u64,
-    upload_id: &[u8],
+    upload: Upload<'_>,
     commit: &v1::Commit,
     hashes: &[Hash],
 ) -> Result<Vec<Hash>, Stop> {
-    let upload_id = upload_id.try_into().map_err(|_| answer::invalid("an upload id has 16 bytes"))?;
+    let upload_id = upload.id.try_into().map_err(|_| answer::invalid("an upload id has 16 bytes"))?;
     let (tickets, depth, hashes) = (context.node.tickets.clone(), commit.depth, hashes.to_vec());
-    let base = base(context, by, commit).await?;
+    let revised = commit.revision.as_ref().map(|_| &commit.name);
+    let names = upload.originals.iter().take(MAX_ORIGINALS).chain(revised).cloned().collect();
+    let known = find_readable(context, by, names).await?;
     let unsent = context.chunks(move |chunks| {
         let mut readable = BTreeSet::new();
-        for hash in Hash::list(&base.chunks).unwrap_or_default() {
-            readable.insert(hash);
-            if base.depth == 1 {
-                readable.extend(chunks.listed_in(&hash)?);
+        for record in &known {
+            for hash in Hash::list(&record.chunks).unwrap_or_default() {
+                readable.insert(hash);
+                if record.depth == 1 {
+                    readable.extend(chunks.listed_in(&hash)?);
+                }
             }
         }
         let is_unsent = |hash: &Hash| !readable.contains(hash) && !tickets.was_sent(by, upload_id, hash);
@@ -63,13 +78,19 @@ pub(super) async fn unsent(
     Ok(unsent.await?)
 }
 
-/// Returns the record that a mount revises, whose chunks count as sent. It is empty unless the client may read it.
-async fn base(context: &WriteContext, by: u64, commit: &v1::Commit) -> Result<v1::FileRecord, Stop> {
-    let (access, name) = (context.node.catalogue.access(), commit.name.clone());
-    if commit.revision.is_none()
-        || access.is_none_or(|access| access.clients.check(by, Rights::READ, &name).is_err())
-    {
-        return Ok(v1::FileRecord::default());
+/// Returns the records of those names that the client may read. Their chunks count as sent.
+async fn find_readable(
+    context: &WriteContext,
+    by: u64,
+    mut names: Vec<String>,
+) -> Result<Vec<v1::FileRecord>, Stop> {
+    let Some(access) = context.node.catalogue.access() else { return Ok(Vec::new()) };
+    names.retain(|name| {
+        name::check_record(name).is_ok() && access.clients.check(by, Rights::READ, name).is_ok()
+    });
+    let mut records = Vec::new();
+    for name in names {
+        records.extend(context.catalogue(move |catalogue| catalogue.file(&name)).await?);
     }
-    Ok(context.catalogue(move |catalogue| catalogue.file(&name)).await?.unwrap_or_default())
+    Ok(records)
 }

@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::WriteContext;
 use super::answer::{self, Stop};
-use super::bring;
+use super::bring::{self, Upload};
 use super::bulk;
 use super::gather::{gather, restore_whole};
 use super::pin::{PinError, PinOutcome, pin};
@@ -44,7 +44,8 @@ pub(super) async fn commit(
         commit.tree = task.tree;
     }
     let command = v1::Command { operation: Some(operation), kind: Some(command::Kind::Commit(commit)) };
-    seal_and_propose(context, command, &task.upload_id, &task.name, term, deadline).await
+    let upload = Upload { id: &task.upload_id, originals: &task.originals };
+    seal_and_propose(context, command, upload, &task.name, term, deadline).await
 }
 
 /// Seals the commits among the changes of a command, and proposes it. Seals again if a change of membership, partner or placement, or a
@@ -52,7 +53,7 @@ pub(super) async fn commit(
 pub(super) async fn seal_and_propose(
     context: &WriteContext,
     mut command: v1::Command,
-    upload_id: &[u8],
+    upload: Upload<'_>,
     subject: &str,
     term: u64,
     deadline: Instant,
@@ -74,7 +75,7 @@ pub(super) async fn seal_and_propose(
         context.leads(term)?;
         let mut unsent = Vec::new();
         for (commit, hashes) in commits(&mut command).zip(&lists) {
-            unsent.extend(bring::unsent(context, operation.by, upload_id, commit, hashes).await?);
+            unsent.extend(bring::unsent(context, operation.by, upload, commit, hashes).await?);
         }
         if !unsent.is_empty() {
             return missing(context, operation, subject, &unsent).await;

@@ -4,6 +4,7 @@ use gossamer_proto::v1::{self, command, outcome::Kind};
 use tokio::time::Instant;
 
 use super::answer::{self, Stop};
+use super::bring::Upload;
 use super::{WriteContext, commit, put};
 
 /// `transaction` is that of `task`, decoded and checked.
@@ -32,5 +33,6 @@ pub(super) async fn transact(
     }
     let command =
         v1::Command { operation: Some(operation), kind: Some(command::Kind::Transaction(transaction)) };
-    commit::seal_and_propose(context, command, &task.upload_id, "the transaction", term, deadline).await
+    let upload = Upload { id: &task.upload_id, originals: &[] };
+    commit::seal_and_propose(context, command, upload, "the transaction", term, deadline).await
 }

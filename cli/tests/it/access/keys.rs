@@ -164,6 +164,7 @@ fn assert_hash_is_useless(queue: &str, key: &str, secret: Hash) {
             operation: Some(operation.clone()),
             upload_id: vec![2; 16].into(),
             name: "trips/stolen".to_owned(),
+            originals: ["photos/film", "trips/note"].map(str::to_owned).into(),
             size: MIB as u64,
             blake3: hashes.clone(),
             chunks: hashes.clone(),

@@ -99,6 +99,14 @@ impl Overlay {
         (self.end, self.is_positioned) = (self.end.max(size), true);
     }
 
+    /// Drops the runs in a range that gets other content beneath the overlay. It begins with a chunk, and ends with one or with the file.
+    pub(crate) fn uncover(&mut self, range: Range<u64>) {
+        while let Some((&at, _)) = self.runs.range(range.clone()).next() {
+            self.take(at);
+        }
+        self.extend(range.end);
+    }
+
     pub(crate) fn truncate(&mut self, size: u64) {
         self.truncated = Some(self.truncated.map_or(size, |lowest| lowest.min(size)));
         (self.end, self.is_positioned) = (size, true);

@@ -115,8 +115,10 @@ impl FileSystem {
             for (at, chunk) in staged {
                 let chunk =
                     Box::pin(self.session().await?.read_staged(&chunk)).await.map_err(self.errno_at(id))?;
-                let part = start.saturating_sub(at) as usize..(end - at).min(CHUNK_BYTES) as usize;
-                pieces.push((at.max(start), chunk.slice(part)));
+                let part = start.saturating_sub(at) as usize..chunk.len().min((end - at) as usize);
+                if !part.is_empty() {
+                    pieces.push((at.max(start), chunk.slice(part)));
+                }
             }
         }
         pieces.extend(written);

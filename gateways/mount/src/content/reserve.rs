@@ -34,6 +34,8 @@ pub(super) enum Change {
     Resize(u64),
     /// To at least this size.
     Allocate(u64),
+    /// Up to this offset, with chunks of another file. They count against the quota, and take nothing of the disks.
+    Share(u64),
 }
 
 /// Gets room for the calls of a mount.
@@ -118,8 +120,9 @@ impl Reserver<'_> {
     async fn count_patched_chunks(self, id: NodeId, change: Change) -> Result<u64> {
         let found = self.0.with_node(id, |node| {
             let base = node.file.as_ref().filter(|base| base.is_patched())?;
-            let range = change.find_range(node)?;
-            may_rewrite(node, base, range).then(|| (base.clone(), node.patched_chunks))
+            let rewrites =
+                matches!(change, Change::Share(_)) || may_rewrite(node, base, change.find_range(node)?);
+            rewrites.then(|| (base.clone(), node.patched_chunks))
         })?;
         let Some((base, known)) = found else { return Ok(0) };
         let version = base.entry().version;
@@ -224,7 +227,7 @@ impl Change {
                 Some(offset..offset + length)
             }
             Change::Write(Position::End(_), length) => Some(node.size()..node.size() + length),
-            Change::Resize(_) | Change::Allocate(_) => None,
+            Change::Resize(_) | Change::Allocate(_) | Change::Share(_) => None,
         }
     }
 
@@ -244,6 +247,7 @@ impl Change {
             Change::Write(..) | Change::WriteBack(..) => {
                 weigh_write(self.find_range(node).unwrap_or_default())
             }
+            Change::Share(end) => weigh_write(end..end),
             Change::Resize(size) => (size, 0, RoomUse::Growth),
             Change::Allocate(size) => {
                 (node.size().max(size), held.disk_bytes + size.saturating_sub(node.size()), RoomUse::Growth)

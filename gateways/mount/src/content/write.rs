@@ -13,7 +13,7 @@ use super::open::HandleId;
 use super::reserve::{Change, Reserver};
 use crate::drops::content::DropContent;
 use crate::node::NodeId;
-use crate::state::FileSystem;
+use crate::state::{FileSystem, State};
 
 const BATCH_CHUNKS: u64 = 16;
 /// How often a waiting writer looks for drafts that can be committed.
@@ -30,6 +30,13 @@ pub(super) fn check_size(size: u64) -> Result<()> {
     if size <= FILE_BYTES { Ok(()) } else { Err(Errno::FBIG) }
 }
 
+impl State {
+    pub(super) fn note_write(&mut self, id: NodeId, handle: HandleId) {
+        self.saves.note_change(id, handle);
+        self.handles.entry(handle).and_modify(|handle| handle.has_written = true);
+    }
+}
+
 impl FileSystem {
     pub(crate) async fn write(
         self: &Arc<Self>,
@@ -43,6 +50,11 @@ impl FileSystem {
         }
         let change = Change::Write(position, data.len() as u64);
         let id = self.write_to_draft(handle, position, data, change).await?;
+        self.commit_if_at_risk(id, handle).await
+    }
+
+    /// Lets the first write of a handle wait for the cluster if that may well refuse it.
+    pub(super) async fn commit_if_at_risk(self: &Arc<Self>, id: NodeId, handle: HandleId) -> Result<()> {
         let is_at_risk =
             self.state().handles.get_mut(&handle).is_some_and(|it| std::mem::take(&mut it.is_at_risk));
         if is_at_risk { self.commit(id).await } else { Ok(()) }
@@ -90,8 +102,7 @@ impl FileSystem {
             }
             draft.content.batch(end, BATCH_CHUNKS)
         })?;
-        state.saves.note_change(id, handle);
-        state.handles.entry(handle).and_modify(|handle| handle.has_written = true);
+        state.note_write(id, handle);
         if let Some((first, chunks)) = batch {
             state.node(id)?.staging += 1;
             self.detach(async move |fs| fs.stage(evictions, id, first, chunks).await);

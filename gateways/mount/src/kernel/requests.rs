@@ -12,8 +12,8 @@ use fuser::asynchronous::{
     StatfsResponse, WriteData,
 };
 use fuser::{
-    Errno, FallocateFlags, FileHandle, Forget, INodeNo, KernelConfig, LockOwner, LockType, Mode, OpenFlags,
-    Owner, RenameFlags, SecurityContext, WriteFlags, XattrFlags,
+    CopyFileRangeFlags, Errno, FallocateFlags, FileHandle, Forget, INodeNo, KernelConfig, LockOwner,
+    LockType, Mode, OpenFlags, Owner, RenameFlags, SecurityContext, WriteFlags, XattrFlags,
 };
 use gossamer_client::Bytes;
 use gossamer_client::mount::Replace;
@@ -23,6 +23,7 @@ use super::convert::{self, attr, entry, errno, has, name, new, purpose};
 use super::listing::Page;
 use super::{capabilities, handles, xattrs};
 use crate::content::attributes::Update;
+use crate::content::copy::{Cursor, copy_range};
 use crate::content::open::HandleId;
 use crate::content::room::SpaceMonitor;
 use crate::content::write::Position;
@@ -221,6 +222,23 @@ impl AsyncFilesystem for Requests {
         }
         let position = if has(flags, OFlags::APPEND) { Position::End(offset) } else { Position::At(offset) };
         self.wait(cx, self.0.write(HandleId(fh.0), position, data)).await.map(|()| length)
+    }
+
+    async fn copy_file_range(
+        &self,
+        cx: &Context,
+        _: INodeNo,
+        source: FileHandle,
+        source_offset: u64,
+        _: INodeNo,
+        target: FileHandle,
+        target_offset: u64,
+        length: u64,
+        _: CopyFileRangeFlags,
+    ) -> Result<u64> {
+        let from = Cursor { handle: HandleId(source.0), offset: source_offset };
+        let to = Cursor { handle: HandleId(target.0), offset: target_offset };
+        self.wait(cx, copy_range(&self.0, from, to, length)).await
     }
 
     async fn fallocate(

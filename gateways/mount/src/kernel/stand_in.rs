@@ -7,6 +7,7 @@
 //! # What it does not guarantee
 //! - It has no caches, checks neither modes nor types, forgets no node, and sends one request at a time, all as the main thread of this process.
 
+use std::ops::Range;
 use std::process;
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,6 +18,7 @@ use rustix::fs::{FileType, XattrFlags};
 use rustix::io::{Errno, Result};
 
 use crate::content::attributes::{Attributes, Update, XattrUpdate};
+use crate::content::copy::{Cursor, UNSHARED, copy_range};
 use crate::content::open::{HandleId, Purpose};
 use crate::content::reserve::Reserver;
 use crate::content::write::Position;
@@ -77,6 +79,11 @@ impl StandIn {
         }
     }
 
+    /// `open` with `O_RDONLY`.
+    pub async fn open_to_read(&self, path: &str) -> Result<Descriptor> {
+        self.open_existing(path, Purpose::Read).await
+    }
+
     /// `open` with `O_RDWR | O_CREAT | O_TRUNC`. The kernel truncates by a request of its own.
     pub async fn open_truncated(&self, path: &str) -> Result<Descriptor> {
         match self.open_existing(path, Purpose::Write).await {
@@ -103,6 +110,30 @@ impl StandIn {
     pub async fn append(&self, file: &Descriptor, data: Bytes) -> Result<()> {
         let size = self.fs.with_node(file.node, |node| node.size())?;
         self.fs.write(file.handle, Position::End(size), data).await
+    }
+
+    /// `copy_file_range`, until a range of the source or all that it has of that is at `offset` in the target.
+    pub async fn copy(
+        &self,
+        source: &Descriptor,
+        range: Range<u64>,
+        target: &Descriptor,
+        offset: u64,
+    ) -> Result<()> {
+        let end = range.end.min(self.fs.stat(source.node).await?.size);
+        let mut from = Cursor { handle: source.handle, offset: range.start };
+        while from.offset < end {
+            let to = Cursor { handle: target.handle, offset: offset + (from.offset - range.start) };
+            match Box::pin(copy_range(&self.fs, from, to, end - from.offset)).await {
+                Ok(0) => break,
+                Err(UNSHARED) => {
+                    let data = self.fs.read(source.node, source.handle, from.offset..end).await?;
+                    return self.write(target, to.offset, data).await;
+                }
+                copied => from.offset += copied?,
+            }
+        }
+        Ok(())
     }
 
     /// `ftruncate`.

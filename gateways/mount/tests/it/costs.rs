@@ -12,16 +12,16 @@ use rand::{Rng, SeedableRng};
 
 use crate::{configure, start_machine};
 
-const MIB: usize = 1 << 20;
+pub(crate) const MIB: usize = 1 << 20;
 
-fn draw_content(length: usize) -> Bytes {
+pub(crate) fn draw_content(length: usize) -> Bytes {
     let mut content = vec![0; length];
     SmallRng::seed_from_u64(length as u64).fill_bytes(&mut content);
     content.into()
 }
 
 /// Checks both the content and the hash in its record.
-async fn check_stored(client: &Client, name: &str, expected: &[u8]) -> Result<()> {
+pub(crate) async fn check_stored(client: &Client, name: &str, expected: &[u8]) -> Result<()> {
     assert_eq!(client.stat(name).await?.blake3, Hash::of(expected), "{name}");
     assert!(client.get_bytes(name, u64::MAX).await?.1 == expected, "{name}");
     Ok(())
