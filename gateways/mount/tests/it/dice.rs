@@ -8,7 +8,7 @@ use rand::seq::{IndexedRandom, IteratorRandom};
 use rand::{RngExt, SeedableRng};
 
 use crate::model::Model;
-use crate::step::{Call, Data, Fd, IfExists, Path, Position, Side, Step};
+use crate::step::{Call, Data, Fd, IfExists, Path, Position, Side, Span, Step};
 
 /// Every path that a step can name.
 pub(crate) const PATHS: [Path; 15] = [
@@ -29,14 +29,21 @@ pub(crate) struct Dice {
 enum Theme {
     /// Both mounts work on one file, which keeps its name.
     OneFile,
+    /// The same with two files, of about a chunk or two, between which they copy.
+    Copies,
     Tree,
 }
 
 impl Dice {
     pub(crate) fn new(seed: u64) -> Dice {
+        let random = SmallRng::seed_from_u64(seed);
+        if seed % 5 == 4 {
+            let edge = CHUNK_BYTES as usize * (1 + seed as usize % 2);
+            return Dice { random, theme: Theme::Copies, side: Side::Left, edge };
+        }
         let theme = if seed.is_multiple_of(2) { Theme::OneFile } else { Theme::Tree };
         let edge = [0, INLINE_BYTES, 0, CHUNK_BYTES as usize][seed as usize / 2 % 4];
-        Dice { random: SmallRng::seed_from_u64(seed), theme, side: Side::Left, edge }
+        Dice { random, theme, side: Side::Left, edge }
     }
 
     /// The step may make no sense, or have no promised answer. `previous` is the last one drawn, unless it was of that kind.
@@ -50,6 +57,9 @@ impl Dice {
             Some((side, Call::WriteAndSync(..) | Call::Fsync(_))) if self.theme == Theme::OneFile => {
                 return (side, Call::Inspect("a"));
             }
+            Some((side, Call::CopyRange(_, target, _))) if self.random.random_bool(0.3) => {
+                return (side, Call::Read(target, 0));
+            }
             // Seldom, so that several changes meet in one draft.
             _ if self.random.random_bool(0.2) => self.side = self.side.other(),
             _ => {}
@@ -59,6 +69,9 @@ impl Dice {
 
     fn draw_call(&mut self, model: &Model) -> Call {
         let fd = Fd(self.random.random_range(0..DESCRIPTORS));
+        if self.random.random_bool(if self.theme == Theme::Copies { 0.4 } else { 0.03 }) {
+            return Call::CopyRange(fd, Fd((fd.0 + 1) % DESCRIPTORS), self.draw_span());
+        }
         let path = self.draw_path(model);
         let if_exists = self.choose(&[IfExists::Keep, IfExists::Keep, IfExists::Empty, IfExists::Fail]);
         let position =
@@ -66,7 +79,7 @@ impl Dice {
         let data = Data { first: self.random.random_range(1..=u8::MAX), length: self.draw_length() };
         let word = Data { length: 3, ..data };
         let offset = self.draw_size();
-        // The weights are for one file, and for a tree.
+        // The weights are for one or two files, and for a tree.
         let weighted = [
             ([10, 20], Call::Open(fd, path, if_exists)),
             ([16, 10], Call::Write(fd, position, data)),
@@ -92,7 +105,8 @@ impl Dice {
             ([3, 7], Call::Inspect(self.choose(&["", path, path, path]))),
             ([1, 1], Call::Pause),
         ];
-        weighted.choose_weighted(&mut self.random, |(weights, _)| weights[self.theme as usize]).unwrap().1
+        let column = usize::from(self.theme == Theme::Tree);
+        weighted.choose_weighted(&mut self.random, |(weights, _)| weights[column]).unwrap().1
     }
 
     /// Mostly one that exists, or could be made.
@@ -100,11 +114,22 @@ impl Dice {
         let class = self.random.random_range(0..20);
         let paths = PATHS[1..].iter().filter(|path| match class {
             _ if self.theme == Theme::OneFile => **path == "a",
+            _ if self.theme == Theme::Copies => ["a", "b"].contains(*path),
             0 => true,
             1..10 => model.has_folder_for(path),
             _ => model.has_name(path),
         });
         paths.choose(&mut self.random).copied().unwrap_or("a")
+    }
+
+    /// Mostly one that keeps its position and begins with a chunk, so that the files can share chunks.
+    fn draw_span(&mut self) -> Span {
+        let anywhere = self.draw_size();
+        let from = self.choose(&[0, 0, 0, self.edge, anywhere]);
+        let elsewhere = self.draw_size();
+        let to = self.choose(&[from, from, from, from, elsewhere]);
+        let part = self.draw_size();
+        Span { from, to, length: self.choose(&[1 << 30, 1 << 30, CHUNK_BYTES as usize, part]) }
     }
 
     fn draw_size(&mut self) -> usize {

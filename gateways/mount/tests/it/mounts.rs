@@ -81,6 +81,12 @@ impl Mount {
                 self.write(fd, position, data).await?;
                 kernel.sync(&self.open_files[&fd]).await?;
             }
+            Call::CopyRange(source, target, span) => {
+                let range = span.from as u64..(span.from + span.length) as u64;
+                kernel
+                    .copy(&self.open_files[&source], range, &self.open_files[&target], span.to as u64)
+                    .await?
+            }
             Call::Truncate(fd, size) => kernel.truncate(&self.open_files[&fd], size as u64).await?,
             Call::Fsync(fd) => kernel.sync(&self.open_files[&fd]).await?,
             Call::Flock(fd, sharing) => kernel.lock(&self.open_files[&fd], sharing).await?,

@@ -37,6 +37,8 @@ pub(crate) enum Call {
     Write(Fd, Position, Data),
     /// A write and an `fsync`, of which either may report an error.
     WriteAndSync(Fd, Position, Data),
+    /// `copy_file_range` from the first file to the second.
+    CopyRange(Fd, Fd, Span),
     Truncate(Fd, usize),
     /// From this offset to the end.
     Read(Fd, usize),
@@ -73,6 +75,14 @@ pub(crate) enum Position {
     At(usize),
     /// `O_APPEND`.
     End,
+}
+
+/// What is copied. The source may end earlier.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Span {
+    pub(crate) from: usize,
+    pub(crate) to: usize,
+    pub(crate) length: usize,
 }
 
 /// Bytes that count up from `first`. They are never zero, and their period divides no size of a chunk.

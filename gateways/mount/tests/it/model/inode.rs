@@ -82,13 +82,17 @@ impl Inode {
     }
 
     pub(super) fn write(&mut self, side: Side, position: Position, data: Data) -> Result<(), Stop> {
+        self.write_bytes(side, position, &data.to_bytes())
+    }
+
+    pub(super) fn write_bytes(&mut self, side: Side, position: Position, bytes: &[u8]) -> Result<(), Stop> {
         let (offset, part) = match position {
-            Position::At(offset) => (offset, Part::Bytes(offset..offset + data.length)),
+            Position::At(offset) => (offset, Part::Bytes(offset..offset + bytes.len())),
             Position::End => (self.content.len(), Part::CONTENT),
         };
         self.begin_change(side, part)?;
-        self.resize(self.content.len().max(offset + data.length));
-        self.content[offset..][..data.length].copy_from_slice(&data.to_bytes());
+        self.resize(self.content.len().max(offset + bytes.len()));
+        self.content[offset..][..bytes.len()].copy_from_slice(bytes);
         Ok(())
     }
 

@@ -16,7 +16,7 @@ use rustix::io::Errno;
 
 use self::inode::{Inode, Part};
 use self::names::{Entry, Names};
-use crate::step::{Answer, Attributes, Call, Fd, IfExists, Path, Side, Step};
+use crate::step::{Answer, Attributes, Call, Fd, IfExists, Path, Position, Side, Span, Step};
 
 pub(crate) struct Model {
     names: Names,
@@ -92,6 +92,7 @@ impl Model {
                 file.write(side, position, data)?;
                 file.store(side);
             }
+            Call::CopyRange(source, target, span) => self.copy(side, source, target, span)?,
             Call::Truncate(fd, size) => self.find_open(side, fd)?.truncate(side, size)?,
             Call::Fsync(fd) => self.find_intact(side, fd)?.store(side),
             Call::Flock(fd, sharing) => self.lock(side, fd, sharing)?,
@@ -174,6 +175,16 @@ impl Model {
         file.require_settled(side, &Part::CONTENT)?;
         let content = Bytes::copy_from_slice(file.content.get(offset..).unwrap_or_default());
         Ok(Answer { content, ..Answer::default() })
+    }
+
+    /// Linux refuses ranges that overlap in one file, and answers a copy of nothing by itself.
+    fn copy(&mut self, side: Side, source: Fd, target: Fd, span: Span) -> Result<(), Stop> {
+        let mut copied = self.read(side, source, span.from)?.content;
+        copied.truncate(span.length);
+        require(!copied.is_empty())?;
+        let inodes = [source, target].map(|fd| self.open_files.get(&(side, fd)).map(|open| open.inode));
+        require(inodes[0] != inodes[1] || span.from.abs_diff(span.to) >= copied.len())?;
+        self.find_intact(side, target)?.write_bytes(side, Position::At(span.to), &copied)
     }
 
     fn inspect(&mut self, side: Side, path: Path) -> Result<Answer, Stop> {
