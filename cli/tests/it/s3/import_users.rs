@@ -84,6 +84,35 @@ fn nobody_gains_a_right() {
     hosts.run("h1", &["sh", "-exc", &script]).ok();
 }
 
+/// Machines of the previous level would deny everything under a condition on the time. A later run completes the import.
+#[test]
+fn new_conditions_wait_for_their_level() {
+    let Some(hosts) = Hosts::on_loopback(1) else { return };
+    let token = hosts.found_with("h1", &["--cluster", "lab", "--hold-level"]);
+    let timed = json!({ "Version": "2012-10-17", "Statement": [{
+        "Effect": "Allow", "Action": ["s3:GetObject"], "Resource": ["arn:aws:s3:::photos/*"],
+        "Condition": { "DateLessThan": { "aws:CurrentTime": ["2999-01-01T00:00:00Z"] } },
+    }] });
+    let mut files = describe_export();
+    let [(_, policies), _, _, (_, keys), ..] = &mut files;
+    policies["partly"] = timed.clone();
+    keys["limited"]["sessionPolicy"] = timed;
+    let archive = hosts.path("h1").join("iam.zip");
+    write_archive(&archive, &files);
+    let import = || token.run("h1", &["import", archive.to_str().unwrap(), "--json"]).json();
+    let outcomes = |items: &[Value]| {
+        let find = |(kind, name): (&str, &str)| {
+            items.iter().find(|item| item["kind"] == kind && item["name"] == name).unwrap()["outcome"].clone()
+        };
+        [("policy", "partly"), ("user", "partly"), ("access_key", "limited"), ("user", "anna")].map(find)
+    };
+
+    assert_eq!(outcomes(&import()), ["skipped", "skipped", "skipped", "added"]);
+    token.run("h1", &["config", "set", "level", "now"]).ok();
+    token.wait_level("h1", gossamer_proto::level::TIME_AND_USER_CONDITIONS);
+    assert_eq!(outcomes(&import()), ["added", "added", "added", "unchanged"]);
+}
+
 fn describe_export() -> [(&'static str, Value); 7] {
     let statement = |effect: &str, actions: &[&str], bucket: &str| {
         let resource = format!("arn:aws:s3:::{bucket}/*");

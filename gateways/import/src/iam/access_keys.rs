@@ -84,6 +84,7 @@ async fn import_key(
 ) -> Result<Outcome, Obstacle> {
     check_credentials(&item.name, &account.secret_key)?;
     let narrowed = find_policy(account)?.map(narrow).unwrap_or_default();
+    target.require_level(narrowed.level).await?;
     item.problems = narrowed.losses;
     let wanted = AccessKey {
         id: item.name.clone(),

@@ -4,6 +4,7 @@
 //! - An `Allow` only loses actions or resources, or is left out. A `Deny` only grows, and is never left out.
 //! - The result passes the check.
 
+use gossamer_proto::level;
 use gossamer_proto::user::MAX_DOCUMENT_BYTES;
 use gossamer_s3_policy::PolicyError;
 use gossamer_s3_policy::user::UserPolicy;
@@ -17,12 +18,15 @@ pub(super) struct Narrowed {
     pub(super) text: String,
     /// Where it allows less, and why.
     pub(super) losses: Vec<String>,
+    /// The lowest level of a cluster that can have it.
+    pub(super) level: u32,
 }
 
 pub(super) fn narrow(written: &Value) -> Narrowed {
     let deny_all = |why: &str| Narrowed {
         text: write_document(&[deny_everything()]),
         losses: vec![format!("{why}, so the policy denies everything here")],
+        level: level::OLDEST_SERVED,
     };
     if !written.is_object() {
         return deny_all("it is not a policy");
@@ -45,8 +49,8 @@ pub(super) fn narrow(written: &Value) -> Narrowed {
         losses.push(format!("{why}; here, that statement {consequence}"));
     }
     let text = write_document(&statements);
-    match UserPolicy::check(&text) {
-        Ok(()) => Narrowed { text, losses },
+    match UserPolicy::check_for_level(&text) {
+        Ok(level) => Narrowed { text, losses, level },
         Err(error) => deny_all(&error.to_string()),
     }
 }

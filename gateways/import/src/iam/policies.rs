@@ -33,6 +33,7 @@ async fn import_policy(
     item: &mut Item,
 ) -> Result<Outcome, Obstacle> {
     let narrowed = narrow(written);
+    target.require_level(narrowed.level).await?;
     let content = normalize(&narrowed.text);
     let inspect = |name: &str| match find_document(&target.before.policies, name) {
         None => Slot::Free,

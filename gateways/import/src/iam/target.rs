@@ -34,6 +34,11 @@ impl<'a> Target<'a> {
         Ok(Box::pin(self.users.find(id)).await?)
     }
 
+    /// Fails unless every machine understands a policy that needs this level.
+    pub(super) async fn require_level(&self, needed: u32) -> Result<(), Error> {
+        Ok(gossamer_s3::import::require_level(self.users.0, needed).await?)
+    }
+
     pub(super) async fn change(&self, change: Kind) -> Result<(), Error> {
         if self.mode == Mode::Write {
             Box::pin(self.users.change("import users".to_owned(), change)).await?;

@@ -10,13 +10,14 @@ mod bucket;
 mod object;
 mod setting;
 
-use gossamer_client::Kind;
+use gossamer_client::{Client, Kind};
 use hyper::StatusCode;
 
 pub use bucket::Bucket;
 pub use object::{Description, name_of};
 pub use setting::{BucketSettings, Setting};
 
+use crate::access::level;
 use crate::error::S3Error;
 
 /// Why something cannot be stored.
@@ -39,4 +40,9 @@ impl Error {
             _ => Kind::Failed,
         }
     }
+}
+
+/// Fails unless the cluster has the level that a policy needs. Older machines would deny everything under it.
+pub async fn require_level(client: &Client, needed: u32) -> Result<(), Error> {
+    Ok(level::require(client, needed).await?)
 }
