@@ -144,6 +144,12 @@ impl S3Error {
         S3Error::new(StatusCode::NOT_IMPLEMENTED, "NotImplemented", format!("Gossamer has no {what}"))
     }
 
+    pub(crate) fn no_notifications() -> Self {
+        S3Error::unsupported(
+            "bucket notifications: `gossamer hook add` posts changes to a URL, in a format of its own",
+        )
+    }
+
     pub(crate) fn no_encryption() -> Self {
         S3Error::unsupported(
             "encryption by the server: encrypt the disks. `gossamer config set encrypted-disks on` then accepts AES256, but no keys",

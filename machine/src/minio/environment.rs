@@ -242,6 +242,11 @@ impl Environment {
         // This program never looks for updates.
         self.take("MINIO_UPDATE");
         self.take("MINIO_UPDATE_MINISIGN_PUBKEY");
+        if self.variables.keys().any(|name| name.starts_with("MINIO_NOTIFY_")) {
+            (self.warn)(
+                "no bucket notifications are sent; `gossamer hook add` posts changes to a URL, in a format of its own",
+            );
+        }
         if !self.variables.is_empty() {
             (self.warn)(&format!(
                 "these variables have no effect: {}",

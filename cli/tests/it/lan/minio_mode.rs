@@ -139,6 +139,7 @@ fn user_of_an_init_job() {
          mc admin info store
          mc admin config set store region name=eu-1
          mc admin config set store api requests_max=1 2>&1 | grep 'no such setting'
+         mc admin config set store notify_webhook:app queue_limit=1 2>&1 | grep 'no bucket notifications'
          mc admin user ls store | grep App
          mc alias set app {S3} further 'another one'
          echo hello | mc pipe app/files/a

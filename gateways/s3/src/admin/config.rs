@@ -22,6 +22,9 @@ pub(super) async fn set(exchange: Exchange<'_>, content: Content) -> Answer {
         Ok(String::from_utf8_lossy(&line).into_owned())
     };
     let line = document(exchange.gateway, exchange.call, content, read).await?;
+    if line.starts_with("notify_") {
+        return Err(S3Error::no_notifications());
+    }
     let region = find_region(&line).ok_or_else(refuse)?;
     let member = exchange.gateway.accounts.member();
     Box::pin(member.configure_text(TextSetting::S3Region, region)).await.map_err(|error| match error {

@@ -13,6 +13,7 @@ use crate::gateway::Gateway;
 use crate::xml::{self, Xml};
 
 const ENCRYPTION: &str = "encryption";
+const NOTIFICATION: &str = "notification";
 
 /// One such setting.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -42,7 +43,7 @@ const ALL: &[(&str, &str, Absence)] = &[
     ("inventory", "InventoryConfiguration", Absence::List("ListInventoryConfigurationsResult")),
     ("logging", "BucketLogging", Absence::Document("BucketLoggingStatus", &[])),
     ("metrics", "MetricsConfiguration", Absence::List("ListMetricsConfigurationsResult")),
-    ("notification", "BucketNotification", Absence::Document("NotificationConfiguration", &[])),
+    (NOTIFICATION, "BucketNotification", Absence::Document("NotificationConfiguration", &[])),
     ("replication", "ReplicationConfiguration", Absence::Error("ReplicationConfigurationNotFoundError")),
     (
         "requestPayment",
@@ -105,7 +106,13 @@ impl Unset {
             let is_off = xml::read(document, root, |root| {
                 Ok(root.children().filter(Node::is_element).all(is_default))
             });
-            if is_off.unwrap_or_default() { Ok(()) } else { Err(S3Error::unsupported(name)) }
+            if is_off.unwrap_or_default() {
+                Ok(())
+            } else if *name == NOTIFICATION {
+                Err(S3Error::no_notifications())
+            } else {
+                Err(S3Error::unsupported(name))
+            }
         };
         document(gateway, call, content, read).await
     }
