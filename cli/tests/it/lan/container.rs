@@ -99,3 +99,30 @@ fn jobs_beside_the_server() {
     let seen = lab.run("h1", &["sh", "-c", &format!("{IMAGE}{serve}")]).ok().text();
     assert!(seen.starts_with("refused\n") && seen.contains("large"), "{seen}");
 }
+
+/// A server that has given up root is not root after a restart. If its data then belongs to root, the container ends, although a first
+/// start would stay root.
+#[test]
+fn restarted_server_never_stays_root() {
+    if lacks(&[Need::Mount, Need::Program("setpriv")]) {
+        return;
+    }
+    let Some(lab) = Lab::start(1) else { return };
+    let serve = r#"
+        export MINIO_ROOT_USER=app MINIO_ROOT_PASSWORD=sixteen-or-more-letters
+        export MC_HOST_store=http://app:sixteen-or-more-letters@127.0.0.1:9000
+        gossamer server /var/lib/objects >/var/lib/log 2>&1 &
+        find_server() { grep -lsx "PPid:.$!" /proc/[0-9]*/status || true; }
+        timeout 60 gossamer ready store >&2
+        first=$(find_server)
+        timeout 60 gossamer admin service restart --wait store >&2
+        test "$(find_server)" != "$first"
+        grep ^Uid: "$(find_server)" | tr '\t' ' '
+        chown -R 0:0 /var/lib/objects
+        timeout 60 sh -c 'until grep -q "belongs to root" /var/lib/log; do sleep 0.1; done'
+        timeout 20 tail --pid $! -f /dev/null
+        wait $! || echo ended
+    "#;
+    let seen = lab.run("h1", &["sh", "-c", &format!("{IMAGE}{serve}")]).ok().text();
+    assert_eq!(seen, "Uid: 4068 4068 4068 4068\nended\n");
+}
