@@ -159,9 +159,11 @@ async fn answer(context: &ConnectionContext<'_>, request: Request<Incoming>) -> 
     let server = context.server;
     let path = request.uri().path().to_owned();
     let (status, kind, text) = match path.as_str() {
-        // Compose files also ask MinIO's console for this path.
-        "/healthz" | "/minio/health/live" => (StatusCode::OK, "text/plain", "ok\n".to_owned()),
-        "/readyz" => {
+        // Compose files also ask MinIO's console for the paths below `/minio/`.
+        "/healthz" | "/minio/health/live" | "/minio/index.html" => {
+            (StatusCode::OK, "text/plain", "ok\n".to_owned())
+        }
+        "/readyz" | "/minio/health/ready" => {
             let (status, text) = ready::answer(&Health::of(&server.describe()), request.uri().query());
             (status, "text/plain", text)
         }

@@ -63,7 +63,9 @@ fn one_server() {
     {
         assert_eq!(ask(&lab, &format!("{S3}/minio/health/{name}"), &["-I"]), status, "{name}");
     }
-    assert_eq!(ask(&lab, &format!("{PAGE}/minio/health/live"), &[]), 200);
+    for path in ["health/live", "health/ready", "index.html"] {
+        assert_eq!(ask(&lab, &format!("{PAGE}/minio/{path}"), &[]), 200, "{path}");
+    }
     assert_eq!(request("GET", "minio/health/live"), 404, "signed, it is an object");
     assert_eq!(
         ["app", "app", "log"].map(|bucket| request("PUT", bucket)),
