@@ -67,6 +67,21 @@ def reinstall(release: Release) -> None:
     release.check_objects()
 
 
+def new_password(release: Release) -> None:
+    """An upgrade puts another root password in force, which the setup job needs. The next upgrade restarts nothing."""
+    release.run_pods()
+    release.install("--set=rootPassword=the-first-password")
+    release.await_rollout()
+    changed = "--set=rootPassword=the-next-password,defaultBucket.enabled=true,defaultBucket.versioning=true"
+    release.install(changed)
+    release.await_rollout()
+    assert release.connect("admin", "the-next-password").get_bucket_versioning(Bucket="bucket")["Status"] == "Enabled"
+    expect_error("SignatureDoesNotMatch", release.connect("admin", "the-first-password").list_buckets)
+    template = release.get("statefulset", release.fullname)["spec"]["template"]
+    release.install(changed, "--no-hooks")
+    assert release.get("statefulset", release.fullname)["spec"]["template"] == template
+
+
 def existing_secrets(release: Release) -> None:
     """With existing Secrets, the chart renders the same each time, as Argo CD needs. One of them has a certificate."""
     key, certificate = release.api.folder / "pod.key", release.api.folder / "pod.crt"
@@ -233,4 +248,4 @@ def upgrade(release: Release) -> None:
     release.check_objects()
 
 
-ALL = [values, reinstall, existing_secrets, minio_subchart, bitnami_subchart, restart, erase, scale, remove, upgrade]
+ALL = [values, reinstall, new_password, existing_secrets, minio_subchart, bitnami_subchart, restart, erase, scale, remove, upgrade]

@@ -4,7 +4,7 @@ paths: [
   mcImage, ignoreChartChecksums, minioAPIPort, minioConsolePort, deploymentUpdate, DeploymentUpdate, statefulSetUpdate, StatefulSetUpdate,
   certsPath, configPathmc, mountPath, bucketRoot, drivesPerNode, pools, zones, trustedCertsSecret, persistence.volumeName,
   persistence.VolumeName, makePolicyJob, makeUserJob, makeServiceAccountJob, makeBucketJob, customCommandJob, postJob.securityContext,
-  postJob.nodeSelector, postJob.tolerations, postJob.affinity, oidc, etcd, gateway, defaultBucket, serviceAccount, networkPolicy.flavor,
+  postJob.nodeSelector, postJob.tolerations, postJob.affinity, oidc, etcd, gateway, serviceAccount, networkPolicy.flavor,
   networkPolicy.egress, networkPolicy.egressEntities, metrics.serviceMonitor.includeNode, metrics.serviceMonitor.public,
   metrics.serviceMonitor.relabelConfigs, metrics.serviceMonitor.relabelConfigsCluster,
   # Bitnami's chart

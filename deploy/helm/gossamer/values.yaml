@@ -176,6 +176,13 @@ enabled: true
 # The names in MinIO's first chart for `rootUser` and `rootPassword`.
 accessKey: ""
 secretKey: ""
+# One more item of `buckets`, in that chart.
+defaultBucket:
+  enabled: false
+  name: bucket
+  policy: none
+  purge: false
+  versioning: false
 
 # The names in Bitnami's chart.
 auth:

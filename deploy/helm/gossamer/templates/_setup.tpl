@@ -30,13 +30,13 @@
 {{- $key := required "an existingSecret needs an existingSecretKey" $item.existingSecretKey -}}
 "$(cat {{ include "gossamer.word" (tpl (printf "/run/users/%s/%s" $item.existingSecret $key) (first .)) }})"
 {{- else }}
-{{- include "gossamer.word" (required (printf "%v needs a secretKey or an existingSecret" $item.accessKey) $item.secretKey) }}
+{{- required (printf "%v needs a secretKey or an existingSecret" $item.accessKey) $item.secretKey | include "gossamer.password" | include "gossamer.word" }}
 {{- end }}
 {{- end }}
 
 {{/* For the values of MinIO's chart. */}}
 {{- define "gossamer.minioCommands" }}
-{{- range .Values.buckets }}
+{{- range include "gossamer.buckets" . | fromYamlArray }}
 {{- $bucket := include "gossamer.word" (printf "myminio/%s" (tpl (toString .name) $)) }}
 mc mb --ignore-existing {{ if .objectlocking }}--with-lock {{ end }}{{ $bucket }}
 mc anonymous set {{ .policy | default "none" }} {{ $bucket }}
@@ -74,7 +74,7 @@ add_default_bucket {{ include "gossamer.word" . }}
 add_policy {{ include "gossamer.word" .name }} {{ include "gossamer.policy" (list .statements "Deny") }}
 {{- end }}
 {{- range .users }}
-add_user {{ include "gossamer.word" .username }} {{ include "gossamer.word" .password }}
+add_user {{ include "gossamer.word" .username }} {{ include "gossamer.password" .password | include "gossamer.word" }}
 {{- include "gossamer.bitnamiRights" (list "user" .username .) }}
 {{- end }}
 {{- range .usersExistingSecrets }}

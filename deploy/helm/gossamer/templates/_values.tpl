@@ -38,13 +38,35 @@
 {{- $repository }}:{{ $image.tag | default .Chart.AppVersion }}{{ with $image.digest }}@{{ . }}{{ end }}
 {{- end }}
 
+{{/* A password as text. YAML reads 12345678 as a number, which would become 1.2345678e+07. */}}
+{{- define "gossamer.password" -}}
+{{ if kindIs "float64" . }}{{ fail "a password or secret key that looks like a number needs quotes" }}{{ end }}{{ . }}
+{{- end }}
+
 {{/* The given root password, if any. */}}
 {{- define "gossamer.rootPassword" -}}
-{{ .Values.rootPassword | default .Values.secretKey | default .Values.auth.rootPassword | default "" }}
+{{ .Values.rootPassword | default .Values.secretKey | default .Values.auth.rootPassword | default "" | include "gossamer.password" }}
+{{- end }}
+
+{{/* Changes when an upgrade changes the given root password, so that the pods restart. A checksum would let anybody guess it. */}}
+{{- define "gossamer.passwordRevision" -}}
+{{- $given := include "gossamer.rootPassword" . | b64enc }}
+{{- $stored := lookup "v1" "Secret" .Release.Namespace (include "gossamer.fullname" .) | dig "data" "rootPassword" $given }}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "gossamer.shortname" .) }}
+{{- if and $given (ne $given $stored) (not .Values.existingSecret) (not .Values.auth.existingSecret) }}{{ .Release.Revision }}
+{{- else }}{{ dig "spec" "template" "metadata" "annotations" "gossamer/password-revision" "0" $running }}
+{{- end }}
 {{- end }}
 
 {{- define "gossamer.rootUser" -}}
 {{ .Values.rootUser | default .Values.accessKey | default .Values.auth.rootUser | default "admin" }}
+{{- end }}
+
+{{/* `buckets` as YAML, with the `defaultBucket` of MinIO's first chart. */}}
+{{- define "gossamer.buckets" -}}
+{{- $buckets := .Values.buckets | default list }}
+{{- if (.Values.defaultBucket).enabled }}{{ $buckets = append $buckets .Values.defaultBucket }}{{ end }}
+{{- toYaml $buckets }}
 {{- end }}
 
 {{/* Not empty for the administrator that MinIO's values.yaml has with a password that everybody knows. Takes an item of `users`. */}}
@@ -52,10 +74,11 @@
 {{ if and (eq (toString .accessKey) "console") (eq (toString .secretKey) "console123") (not .existingSecret) }}true{{ end }}
 {{- end }}
 
-{{/* The keys at the top of the values that no chart has, separated by spaces. */}}
+{{/* The keys at the top of the values and in `auth` that no chart has, separated by spaces. */}}
 {{- define "gossamer.unknownKeys" -}}
 {{- $known := .Files.Lines "known-keys.txt" }}
 {{- range $key, $_ := .Values }}{{ if not (has $key $known) }} {{ $key }}{{ end }}{{ end }}
+{{- range $key, $_ := .Values.auth }}{{ if not (has (print "auth." $key) $known) }} auth.{{ $key }}{{ end }}{{ end }}
 {{- end }}
 
 {{/* The values that are set and have no effect, separated by commas. */}}
@@ -71,7 +94,7 @@
 {{- range $path, $count := dict "replicas" .Values.replicas "statefulset.replicaCount" .Values.statefulset.replicaCount }}
   {{- if and $count (ne (int $count) $replicas) }}{{ $ignored = append $ignored $path }}{{ end }}
 {{- end }}
-{{- range .Values.buckets }}{{ if .purge }}{{ $ignored = append $ignored (printf "buckets[%s].purge" .name) }}{{ end }}{{ end }}
+{{- range include "gossamer.buckets" . | fromYamlArray }}{{ if .purge }}{{ $ignored = append $ignored (printf "buckets[%s].purge" .name) }}{{ end }}{{ end }}
 {{- range .Values.users }}{{ if include "gossamer.isDefaultUser" . }}{{ $ignored = append $ignored "users[console]" }}{{ end }}{{ end }}
 {{- sortAlpha $ignored | join ", " }}
 {{- end }}

@@ -3,7 +3,7 @@ The servers create these buckets before they answer. `helm install --wait` runs 
 and that may need them. They are not in the pod's template, so a new bucket restarts nothing.
 */}}
 {{- $buckets := list (tpl (.Values.defaultBuckets | default "") .) }}
-{{- range .Values.buckets }}
+{{- range include "gossamer.buckets" . | fromYamlArray }}
   {{- if not .objectlocking }}{{ $buckets = append $buckets (tpl (toString .name) $) }}{{ end }}
 {{- end }}
 {{- range and .Values.provisioning.enabled .Values.provisioning.buckets | default list }}

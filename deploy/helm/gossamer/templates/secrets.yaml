@@ -5,16 +5,18 @@
 {{- $name := include "gossamer.fullname" . }}
 {{- $stored := lookup "v1" "Secret" .Release.Namespace $name | dig "data" dict }}
 {{- $user := include "gossamer.rootUser" . | b64enc }}
-{{- $password := coalesce (include "gossamer.rootPassword" . | b64enc) $stored.rootPassword (get $stored "root-password") (randAlphaNum 32 | b64enc) }}
+{{- $password := coalesce (include "gossamer.rootPassword" . | b64enc) $stored.rootPassword (get $stored "root-password") $stored.secretkey (randAlphaNum 32 | b64enc) }}
 apiVersion: v1
 kind: Secret
 metadata: {{- include "gossamer.metadata" (dict "root" . "name" $name "annotations" $keep) | nindent 2 }}
 data:
-  # Parent charts read the keys of MinIO's chart, or those of Bitnami's.
+  # Parent charts read the keys of MinIO's chart, of Bitnami's, or of MinIO's first one.
   rootUser: {{ quote $user }}
   rootPassword: {{ quote $password }}
   root-user: {{ quote $user }}
   root-password: {{ quote $password }}
+  accesskey: {{ quote $user }}
+  secretkey: {{ quote $password }}
 {{- end }}
 
 {{- if not .Values.joinSecret.existingSecret }}

@@ -17,6 +17,7 @@
 {{- if .Values.extraSecret }}{{ $_ = set $env "MINIO_CONFIG_ENV_FILE" (dict "value" "/run/extra/config.env") }}{{ end }}
 
 {{- $podAnnotations := dict "checksum/root-user" (printf "%s %s" $name (include "gossamer.rootUser" .) | sha256sum) }}
+{{- $_ = set $podAnnotations "gossamer/password-revision" (include "gossamer.passwordRevision" .) }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {{- include "gossamer.metadata" (dict "root" . "name" $name "annotations" $annotations) | nindent 2 }}
