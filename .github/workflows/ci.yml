@@ -38,6 +38,10 @@ jobs:
       - uses: actions/setup-node@v7
         with:
           node-version: 26
+      - if: contains(matrix.parts, 'sources')
+        uses: azure/setup-helm@v4
+        with:
+          version: v4.2.0
       - run: rustup component add clippy rustfmt
       - uses: Swatinem/rust-cache@v2
         with:
