@@ -76,17 +76,6 @@ impl Topics {
         Topics { node, runtime: runtime::Handle::current(), storing: Mutex::default() }
     }
 
-    /// The rights of MQTT clients without a key; `None` if the cluster does not admit them.
-    fn open(&self) -> Option<Vec<(String, Rights)>> {
-        let is_open = self.node.catalogue.text(TextSetting::Topics) == OPEN_TOPICS;
-        is_open.then(|| {
-            vec![
-                (format!("{TOPICS}#"), Rights::READ | Rights::WRITE),
-                (format!("{TOPICS}$SYS/#"), Rights::READ),
-            ]
-        })
-    }
-
     /// Returns the keys that a user name and password may stand for. Either they are an id and its secret, as with S3 clients. Or the user
     /// is the name of a key, and the password is the key itself, whose beginning `NAME@CLUSTER.` may be left out.
     fn keys(own: &Token, clients: &ClientKeys, user: &str, password: &str) -> [Option<Token>; 2] {
@@ -179,7 +168,7 @@ impl Cluster for Topics {
             password.parse::<Token>().or_else(|_| whole.parse()).is_ok()
         };
         let means_key = has_password && user.is_some_and(is_key) || password.is_some_and(has_form_of_key);
-        match self.open() {
+        match list_open_grants(&self.node) {
             Some(grants) if !means_key => Ok(Account { by: GUESTS, key: None, grants }),
             _ => Err(Refusal::Credentials),
         }
@@ -187,7 +176,7 @@ impl Cluster for Topics {
 
     fn grants(&self, by: u64) -> Option<Vec<(String, Rights)>> {
         if by == GUESTS {
-            return self.open();
+            return list_open_grants(&self.node);
         }
         let access = self.node.catalogue.last_known_access()?;
         let is_admitted =
@@ -242,6 +231,14 @@ impl Cluster for Topics {
             stored.map(drop).map_err(|error| error.to_string())
         })
     }
+}
+
+/// Returns the rights of MQTT clients without a key; `None` if the cluster does not admit them.
+pub(crate) fn list_open_grants(node: &NodeContext) -> Option<Vec<(String, Rights)>> {
+    let is_open = node.catalogue.text(TextSetting::Topics) == OPEN_TOPICS;
+    is_open.then(|| {
+        vec![(format!("{TOPICS}#"), Rights::READ | Rights::WRITE), (format!("{TOPICS}$SYS/#"), Rights::READ)]
+    })
 }
 
 /// Checks that a key may write this file now. A key that has ended may not, however far this node lags behind.

@@ -2,13 +2,13 @@
 
 use gossamer_proto::identity::trust::Trust;
 use gossamer_proto::name::is_folder;
-use gossamer_proto::rights::{EVERYTHING, Rights, TOPICS};
-use gossamer_proto::setting::{OPEN_TOPICS, TextSetting};
+use gossamer_proto::rights::{EVERYTHING, Rights};
 use gossamer_proto::subscription;
 use gossamer_proto::v1::subscription::Target;
 use gossamer_proto::v1::{self, Ability, AccessRow, Road};
 
 use super::{Page, Question, SurveyError, list_abilities, make_row};
+use crate::topics::list_open_grants;
 
 pub(super) fn list(question: Question<'_>) -> Result<Page, SurveyError> {
     let mut page = Page::default();
@@ -20,8 +20,10 @@ pub(super) fn list(question: Question<'_>) -> Result<Page, SurveyError> {
         _ => &[Road::NoToken],
     };
     page.add(roads.iter().map(|road| make_row(*road, "", &list_abilities(Rights::OWN), question.place)));
-    if question.place == EVERYTHING && question.node.catalogue.text(TextSetting::Topics) == OPEN_TOPICS {
-        page.add([make_row(Road::OpenTopics, "", &[Ability::Read, Ability::Write], &format!("{TOPICS}#"))]);
+    if question.place == EVERYTHING {
+        for (scope, rights) in list_open_grants(question.node).unwrap_or_default() {
+            page.add([make_row(Road::OpenTopics, "", &list_abilities(rights), &scope)]);
+        }
     }
     for job in &question.access.backups.jobs {
         let machine = job.plan.as_ref().map_or("", |plan| &plan.machine);
