@@ -1,22 +1,35 @@
 //! What opens roads, or narrows them.
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use gossamer_client::groups::Groups;
 use gossamer_client::link::{Amount, LinkRequest};
+use gossamer_client::logins::PasswordHash;
+use gossamer_client::saves::Interest;
 use gossamer_client::{AskError, Kind};
 use gossamer_proto::history::bucket_of;
 use gossamer_proto::rights::{EVERYTHING, Rights};
 use gossamer_proto::v1::user_change::Kind as UserChange;
-use gossamer_proto::v1::{BindPolicies, GroupStep, NamedPolicy};
+use gossamer_proto::v1::{BindPolicies, GroupStep, NamedPolicy, Road};
 use gossamer_s3_client::{Method, Request};
+use gossamer_world::random::Kernel;
 use serde_json::{Value, json};
 
-use super::office::{CAMERA, FILES, FOLDERS, GROUPS, NEIGHBOUR, Office, PEOPLE, USER};
+use super::credential::Credential;
+use super::office::{CAMERA, FILES, FOLDERS, GROUPS, NEIGHBOUR, Office, PEOPLE, TOPIC_SCOPE, USER, connect};
+use super::receiver::Receiver;
 use super::visitor::Interface;
 use crate::dice::{Dice, HOME};
-use crate::drivers::Mount;
+use crate::drivers::{Disks, Mount};
 
 const PATTERNS: [&str; 5] = ["home/*", "home/docs/*", "home/docs/deep/*", "home/*/c", "home/docs/a"];
+const LINK_PASSWORD: &str = "the-password-of-the-link";
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum LinkKind {
+    Reading,
+    WithPassword,
+    Upload,
+}
 
 #[derive(Debug)]
 pub(super) enum Change {
@@ -37,8 +50,10 @@ pub(super) enum Change {
     Link {
         maker: Option<usize>,
         scope: &'static str,
-        limit: Option<Amount>,
+        kind: LinkKind,
     },
+    Hook(&'static str),
+    Backup,
     BucketPolicy(Value),
     UserPolicy(Value),
     Acl {
@@ -63,12 +78,15 @@ pub(super) fn draw(dice: &mut Dice) -> Option<Vec<Change>> {
         changes.push(Change::Join { group: dice.pick(GROUPS)?, key });
     }
     let makers = [None, Some(0), Some(1)];
-    let limit = Some(Amount::DEFAULT_LIMIT);
     changes.extend([
         Change::Revoke { holder: dice.pick(holders())?, scope: dice.pick(FOLDERS)? },
-        Change::Link { maker: None, scope: dice.pick(FOLDERS.into_iter().chain(FILES))?, limit: None },
-        Change::Link { maker: dice.pick(makers)?, scope: dice.pick(FOLDERS)?, limit: None },
-        Change::Link { maker: dice.pick(makers)?, scope: dice.pick(FOLDERS)?, limit },
+        Change::Link {
+            maker: None,
+            scope: dice.pick(FOLDERS.into_iter().chain(FILES))?,
+            kind: LinkKind::Reading,
+        },
+        Change::Link { maker: dice.pick(makers)?, scope: dice.pick(FOLDERS)?, kind: LinkKind::Reading },
+        Change::Link { maker: dice.pick(makers)?, scope: dice.pick(FOLDERS)?, kind: LinkKind::Upload },
         Change::Acl { name: dice.pick(FILES)?, acl: "public-read" },
         Change::Acl {
             name: HOME,
@@ -76,6 +94,14 @@ pub(super) fn draw(dice: &mut Dice) -> Option<Vec<Change>> {
         },
         Change::HardLink,
         Change::Replace(FILES[1]),
+        Change::Link { maker: None, scope: dice.pick(FOLDERS)?, kind: LinkKind::WithPassword },
+        Change::Grant {
+            holder: dice.pick(holders())?,
+            scope: TOPIC_SCOPE,
+            rights: Rights::READ | Rights::WRITE,
+        },
+        Change::Hook(dice.pick(FOLDERS.into_iter().chain([HOME]))?),
+        Change::Backup,
     ]);
     let named = json!({ "AWS": format!("arn:aws:iam:::user/{NEIGHBOUR}") });
     let statements = [
@@ -129,7 +155,20 @@ impl Change {
             Change::Join { group, key } => {
                 waiter.wait(Groups(&client).change(GroupStep::Join, group, &[key.to_owned()]))
             }
-            Change::Link { maker, scope, limit } => make_link(office, maker, scope, limit),
+            Change::Link { maker, scope, kind } => make_link(office, maker, scope, kind),
+            Change::Hook(folder) => {
+                let receiver = waiter.wait(Receiver::start())?;
+                waiter.wait(client.add_hook(Interest::Changes, folder, &receiver.url, false))?;
+                office.add_visitor(&receiver.url.clone(), Interface::Hook(receiver));
+                Ok(())
+            }
+            Change::Backup => {
+                let disks = Disks::new()?;
+                disks.add_job(&office.machine, None)?;
+                let plan = waiter.wait(client.backups())?.jobs.iter().find_map(|job| job.plan.clone());
+                office.add_visitor(&plan.context("no job")?.machine, Interface::Backup(disks));
+                Ok(())
+            }
             Change::BucketPolicy(ref policy) => {
                 let request = Request::new(Method::PUT, bucket_of(HOME), "").query("policy", "");
                 office.call_s3(&request.body(policy.to_string()))
@@ -160,26 +199,46 @@ impl Change {
     }
 }
 
-fn make_link(office: &mut Office, maker: Option<usize>, scope: &str, limit: Option<Amount>) -> Result<()> {
+fn make_link(office: &mut Office, maker: Option<usize>, scope: &str, kind: LinkKind) -> Result<()> {
     let machine = &office.machine;
     let (own, client) = match maker {
         Some(person) => (&office.people[person].0, &office.people[person].1),
         None => (&machine.token, &machine.client),
     };
-    let request = LinkRequest { name: scope.to_owned(), until_ms: None, password: None, limit };
+    let mut request = LinkRequest { name: scope.to_owned(), until_ms: None, password: None, limit: None };
+    match kind {
+        LinkKind::Reading => {}
+        LinkKind::WithPassword => request.password = Some(PasswordHash::new(LINK_PASSWORD, &Kernel)?),
+        LinkKind::Upload => request.limit = Some(Amount::DEFAULT_LIMIT),
+    }
     let made = machine.waiter.wait(async {
         match request.make(client, own).await {
             Err(error) if maker.is_some() && error.kind() == Kind::Refused => Ok::<_, AskError>(None),
             made => made.map(Some),
         }
     })?;
-    if let Some((mut link, _)) = made {
-        link.name.clear();
-        let interface = match limit {
-            Some(_) => Interface::UploadLink { path: link.path(), folder: scope.to_owned() },
-            None => Interface::Link { path: link.path() },
-        };
-        office.add_visitor(&link.key_name, None, interface);
-    }
-    Ok(())
+    let Some((mut link, _)) = made else { return Ok(()) };
+    link.name.clear();
+    let path = link.path();
+    let key = link.key(&machine.token)?;
+    let (_, secret) = path.trim_end_matches('/').rsplit_once('.').context("the link has no secret")?;
+    let credential = Credential::of_secret(&link.key_name, secret).with_key(&key);
+    let interface = match kind {
+        LinkKind::Reading => {
+            connect(machine, key)?;
+            Interface::Link { path, cookie: None }
+        }
+        LinkKind::WithPassword => {
+            let device = office.take_device();
+            let cookie = office.machine.waiter.wait(device.unlock(&path, LINK_PASSWORD))?;
+            // Without the password, the holder of the address is a stranger, for whom the link's row is not.
+            office.add_visitor("", Interface::Link { path: path.clone(), cookie: None });
+            office.add_visitor(&link.key_name, Interface::Link { path, cookie });
+            // No row explains a success of its secret at another door, either.
+            return office.add_credential(&credential.with_row(Road::Unspecified, ""), &[]);
+        }
+        LinkKind::Upload => Interface::UploadLink { path, folder: scope.to_owned() },
+    };
+    office.add_visitor(&link.key_name, interface);
+    office.add_credential(&credential, &[])
 }

@@ -1,41 +1,33 @@
-//! Lets the visitors try everything, and compares their successes with the reports for several places.
+//! Compares the successes of the visitors with the reports for several places.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
-use bytes::Bytes;
-use futures_util::future::try_join_all;
 use gossamer_actions::access::is_credential;
-use gossamer_client::{Client, Kind, PutOptions};
 use gossamer_proto::rights::{EVERYTHING, contains};
 use gossamer_proto::v1::{Ability, AccessRow, Road};
 
-use super::office::{DOCS, FILES, FOLDERS, NEIGHBOUR, Office};
-use super::visitor::{CONTENT, Device, Interface, Visitor};
+use super::attempts::{Attempt, Inspection};
+use super::office::{DOCS, FILES, FOLDERS, NEIGHBOUR, Office, TOPIC_SCOPE};
+use super::visitor::{Interface, Visitor};
 use crate::dice::HOME;
 
 const PLACES: [&str; 5] = [EVERYTHING, HOME, DOCS, FOLDERS[1], FILES[0]];
 /// For how long the manual lets a gateway go on as before a change.
 const GRACE: Duration = Duration::from_secs(2);
-
-struct Attempt<'a> {
-    visitor: &'a Visitor,
-    ability: Ability,
-    name: String,
-    has_succeeded: bool,
-    /// The other file whose content was read with this one.
-    linked: Option<&'static str>,
-}
+/// Time between two inspections of one change.
+const PAUSE: Duration = Duration::from_millis(500);
 
 /// Checks all visitors, or only those of one key. Returns the roads whose rows were needed to explain a success.
 pub(super) fn check(office: &Office, holder: Option<&str>) -> Result<BTreeSet<Road>> {
     let changed_at = Instant::now();
     let reports =
         PLACES.iter().map(|place| Ok((*place, office.report(place)?))).collect::<Result<Vec<_>>>()?;
+    let inspection = Inspection::plan(office, holder);
+    let mut is_late = false;
     loop {
-        let is_late = changed_at.elapsed() > GRACE;
-        let attempts = office.machine.waiter.wait(try_everything(office, holder))?;
+        let attempts = inspection.try_everything()?;
         let compared = reports.iter().try_for_each(|(place, rows)| {
             let rows: Vec<&AccessRow> = rows.iter().collect();
             check_successes(&attempts, place, &rows)?;
@@ -45,8 +37,13 @@ pub(super) fn check(office: &Office, holder: Option<&str>) -> Result<BTreeSet<Ro
         match compared {
             Ok(()) => return Ok(find_needed(&attempts, &reports)),
             Err(error) if is_late => return Err(error),
-            Err(_) => {}
+            Err(error) => {
+                eprintln!("RETRY {:.150}", error.to_string());
+                std::thread::sleep(PAUSE)
+            }
         }
+        // The first inspection is never the last: a name may still be on its way to a hook or a subscriber.
+        is_late = changed_at.elapsed() > GRACE;
     }
 }
 
@@ -75,18 +72,15 @@ fn check_successes(attempts: &[Attempt<'_>], place: &str, rows: &[&AccessRow]) -
             rows.iter().any(|row| row.road() == *road && row.source == *id && has_ability(row))
         });
         let explains = |row: &&AccessRow| {
-            let needs_credential = is_granted(row) || row.road() == Road::UserPolicy;
+            let needs_credential =
+                is_granted(row) || matches!(row.road(), Road::UserPolicy | Road::GuardedLink);
             is_for(row, visitor)
                 && has_ability(row)
                 && contains(&row.place, name)
                 && (is_credential_listed || !needs_credential)
         };
         if !rows.iter().any(explains) {
-            bail!(
-                "{:?} with {:?} may {ability:?} {name}, but {place:?} has no such row: {rows:#?}",
-                visitor.who,
-                visitor.credential
-            );
+            bail!("{visitor} may {ability:?} {name}, but {place:?} has no such row: {rows:#?}");
         }
     }
     Ok(())
@@ -100,7 +94,7 @@ fn is_granted(row: &AccessRow) -> bool {
 
 /// Returns the visitors that can do anything at all.
 pub(super) fn list_successful(office: &Office) -> Result<Vec<&Visitor>> {
-    let attempts = office.machine.waiter.wait(try_everything(office, None))?;
+    let attempts = Inspection::plan(office, None).try_everything()?;
     let has_success =
         |visitor: &&Visitor| attempts.iter().any(|it| it.has_succeeded && std::ptr::eq(it.visitor, *visitor));
     Ok(office.visitors.iter().filter(has_success).collect())
@@ -121,22 +115,26 @@ fn is_for(row: &AccessRow, visitor: &Visitor) -> bool {
     }
 }
 
-/// Each listed credential reads what its key or the groups of that were granted. Only S3 has a `Deny`.
+/// Each listed credential reads, at each of its doors, what its key or the groups of that were granted. Only S3 has a `Deny`.
 fn check_credentials(attempts: &[Attempt<'_>], rows: &[&AccessRow]) -> Result<()> {
     for attempt in
         attempts.iter().filter(|attempt| attempt.ability == Ability::Read && !attempt.has_succeeded)
     {
         let Attempt { visitor, name, .. } = attempt;
-        let Some((road, id)) = &visitor.credential else { continue };
-        let is_listed = rows.iter().any(|row| row.road() == *road && row.source == *id);
+        let is_usable = match &visitor.credential {
+            None => true,
+            // It has to be accepted first.
+            Some((Road::Invitation, _)) => false,
+            Some((road, id)) => rows.iter().any(|row| row.road() == *road && row.source == *id),
+        };
         let has_grant = rows.iter().any(|row| {
-            is_granted(row)
+            (is_granted(row) || (row.road() == Road::Link && !row.is_uncertain))
                 && row.who == visitor.who
                 && row.may().any(|may| may == Ability::Read)
                 && contains(&row.place, name)
         });
-        if is_listed && has_grant && !matches!(visitor.interface, Interface::S3(_)) {
-            bail!("{} cannot read {name} by {road:?}", visitor.who);
+        if is_usable && has_grant && !matches!(visitor.interface, Interface::S3(_)) {
+            bail!("{visitor} cannot read {name}");
         }
     }
     Ok(())
@@ -156,8 +154,8 @@ fn check_row(office: &Office, attempts: &[Attempt<'_>], row: &AccessRow) -> Resu
     // The visitors of one key try different names in the same folders.
     let mut outcomes: BTreeMap<(Ability, &str), bool> = BTreeMap::new();
     for attempt in attempts.iter().filter(|it| is_for(row, it.visitor) && is_witness(it.visitor)) {
-        let target =
-            if attempt.ability == Ability::Read { attempt.name.as_str() } else { find_folder(&attempt.name) };
+        let is_shared = attempt.ability == Ability::Read || attempt.name == TOPIC_SCOPE;
+        let target = if is_shared { attempt.name.as_str() } else { find_folder(&attempt.name) };
         let is_promised = match (&attempt.visitor.interface, row.road()) {
             _ if is_from_acl && row.who.is_empty() && office.private_files.contains(target) => false,
             (_, Road::HardLink) => target == row.source,
@@ -176,77 +174,4 @@ fn check_row(office: &Office, attempts: &[Attempt<'_>], row: &AccessRow) -> Resu
 
 fn find_folder(name: &str) -> &str {
     &name[..name.rfind('/').map_or(0, |slash| slash + 1)]
-}
-
-async fn try_everything<'a>(office: &'a Office, holder: Option<&str>) -> Result<Vec<Attempt<'a>>> {
-    let owner = &office.machine.client;
-    let mut contents = Vec::new();
-    for name in FILES {
-        match owner.get_bytes(name, u64::MAX).await {
-            Err(error) if error.kind() == Kind::NotFound => {}
-            read => contents.push((name, read?.1)),
-        }
-    }
-    let visitors =
-        (1..).zip(&office.visitors).filter(|(_, visitor)| holder.is_none_or(|who| visitor.who == who));
-    let visits = visitors.map(|(number, visitor)| {
-        Box::pin(visit(visitor, Device { number, page: office.machine.page }, owner, &contents))
-    });
-    Ok(try_join_all(visits).await?.into_iter().flatten().collect())
-}
-
-/// `contents` are those of the files that exist. Two are equal only if they are hard links.
-async fn visit<'a>(
-    visitor: &'a Visitor,
-    device: Device,
-    owner: &Client,
-    contents: &[(&'static str, Bytes)],
-) -> Result<Vec<Attempt<'a>>> {
-    let mut attempts = Vec::new();
-    for (name, content) in contents {
-        let has_succeeded = Box::pin(visitor.interface.read(device, name)).await? == *content;
-        let linked =
-            contents.iter().find(|(other, same)| other != name && same == content).map(|(other, _)| *other);
-        attempts.push(Attempt {
-            visitor,
-            ability: Ability::Read,
-            name: (*name).to_owned(),
-            has_succeeded,
-            linked,
-        });
-    }
-    let changes = FOLDERS.map(|folder| Box::pin(try_changes(visitor, device, owner, folder)));
-    attempts.extend(try_join_all(changes).await?.into_iter().flatten());
-    Ok(attempts)
-}
-
-/// Tries to write a new file, and to delete it. Leaves the folder as it was.
-async fn try_changes<'a>(
-    visitor: &'a Visitor,
-    device: Device,
-    owner: &Client,
-    folder: &str,
-) -> Result<[Attempt<'a>; 2]> {
-    let name = format!("{folder}visitor-{}", device.number);
-    Box::pin(visitor.interface.write(device, &name)).await?;
-    let has_written = match owner.stat(&name).await {
-        Err(error) if error.kind() == Kind::NotFound => false,
-        found => found.map(|_| true)?,
-    };
-    if !has_written {
-        Box::pin(owner.put_bytes(&name, CONTENT, PutOptions::default())).await?;
-    }
-    Box::pin(visitor.interface.delete(device, &name)).await?;
-    let has_deleted = match owner.delete(&name, None).await {
-        Err(error) if error.kind() == Kind::NotFound => true,
-        removed => removed.map(|_| false)?,
-    };
-    let describe = |ability, has_succeeded| Attempt {
-        visitor,
-        ability,
-        name: name.clone(),
-        has_succeeded,
-        linked: None,
-    };
-    Ok([describe(Ability::Write, has_written), describe(Ability::Delete, has_deleted)])
 }

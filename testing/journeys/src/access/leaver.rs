@@ -1,5 +1,6 @@
 //! A person with every kind of credential signs in at a provider, which later disables her. Another becomes an administrator.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
@@ -7,20 +8,22 @@ use gossamer_actions::access::Remedy;
 use gossamer_client::Token;
 use gossamer_client::administrators::Administrators;
 use gossamer_client::groups::Groups;
-use gossamer_client::logins::{SignInMethod, id_of};
+use gossamer_client::logins::SignInMethod;
 use gossamer_client::provider::Provider;
 use gossamer_mock_provider::{CLIENT_ID, CLIENT_SECRET, MockProvider};
 use gossamer_proto::rights::Rights;
 use gossamer_proto::v1::{self, GroupStep, Road};
 use gossamer_world::random::Kernel;
 
-use super::changes::Change;
-use super::office::{CAMERA, DOCS, GROUPS, Office, PEOPLE, connect};
+use super::changes::{Change, LinkKind};
+use super::office::{CAMERA, DOCS, GROUPS, Office, PEOPLE};
 use super::visitor::{Interface, Visitor};
 use super::{compare, remedies};
 use crate::dice::HOME;
 
 const LEAVER: &str = PEOPLE[0];
+/// A session, an S3 key, SMB, WebDAV, a paired folder, a link and the camera.
+const CREDENTIALS: usize = 7;
 /// For how long a gateway may go on as before, with room for a busy machine.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -50,9 +53,8 @@ pub(crate) fn take_leaver_journey() -> Result<()> {
     waiter.wait(client.invite_again(&invitation, SignInMethod::Provider))?;
     sign_in(&mut office, &provider, invitation.to_string())?;
     end_own_secret(&mut office, LEAVER);
-    Change::Link { maker: Some(0), scope: DOCS, limit: None }.apply(&mut office)?;
-    // A browser, an S3 key, SMB, WebDAV, a paired folder, a link, and the camera at two interfaces.
-    wait_for_successes(&office, 8)?;
+    Change::Link { maker: Some(0), scope: DOCS, kind: LinkKind::Reading }.apply(&mut office)?;
+    wait_for_successes(&office, CREDENTIALS)?;
     compare::check(&office, None)?;
 
     provider.state().accounts.clear();
@@ -66,7 +68,7 @@ pub(crate) fn take_leaver_journey() -> Result<()> {
     sign_in(&mut office, &provider, String::new())?;
     ensure!(count_successes(&office)? == 0, "something works before the review");
     waiter.wait(Provider(&office.people[0].1).resume(LEAVER))?;
-    wait_for_successes(&office, 8)?;
+    wait_for_successes(&office, CREDENTIALS)?;
 
     waiter.wait(Administrators(&client).add(PEOPLE[1]))?;
     end_own_secret(&mut office, PEOPLE[1]);
@@ -95,9 +97,7 @@ fn sign_in(office: &mut Office, provider: &MockProvider, invitation: String) -> 
     let finish =
         v1::FinishSignIn { code, nonce: random.clone(), verifier: random, device: String::new(), invitation };
     let session: Token = machine.waiter.wait(Provider(&machine.client).finish_sign_in(finish))?.parse()?;
-    let client = connect(machine, session.clone())?;
-    let browser = Interface::sign_in(machine, &session)?;
-    office.add_visitor(LEAVER, Some((Road::Session, &id_of(&session).to_string())), browser);
+    let client = office.add_session(&session)?;
     office.people[0] = (session, client);
     Ok(())
 }
@@ -111,10 +111,11 @@ fn end_own_secret(office: &mut Office, name: &str) {
 
 /// Counts the credentials of the leaver, and of what she has made, that can do anything.
 fn count_successes(office: &Office) -> Result<usize> {
-    let is_hers = |visitor: &&Visitor| {
-        visitor.who == LEAVER || visitor.who == CAMERA || matches!(visitor.interface, Interface::Link { .. })
-    };
-    Ok(compare::list_successful(office)?.into_iter().filter(is_hers).count())
+    let is_link = |visitor: &&Visitor| matches!(visitor.interface, Interface::Link { .. });
+    let links = office.visitors.iter().filter(is_link).map(|visitor| visitor.who.as_str());
+    let holders: Vec<&str> = links.chain([LEAVER, CAMERA]).collect();
+    let hers = compare::list_successful(office)?.into_iter().filter(|it| holders.contains(&it.who.as_str()));
+    Ok(hers.map(|visitor| (&visitor.who, &visitor.credential)).collect::<BTreeSet<_>>().len())
 }
 
 fn wait_for_successes(office: &Office, expected: usize) -> Result<()> {

@@ -1,19 +1,25 @@
 //! An office opens roads into its files at random, and then closes each by the command that `gossamer access` gives. All along, every
-//! credential that was ever issued tries to read, write and delete at its interface.
+//! credential that was ever issued tries to read, write and delete at every interface that knows it.
 //!
 //! # Layout
 //! - [`office`]: the machine and its people; [`changes`]: what opens roads; [`remedies`]: what closes them
-//! - [`visitor`]: a credential at an interface; [`compare`]: their successes beside the report
+//! - [`credential`]: a secret, and the doors at which it is shown; [`visitor`]: a credential at an interface
+//! - [`device`]: requests to the web UI's port; [`receiver`]: that of a hook
+//! - [`attempts`]: what visitors try; [`compare`]: their successes beside the report
 //! - [`leaver`]: a written-out journey, in which the provider disables a person
 //!
 //! # Invariants
 //! - No attempt follows from the report. A success is judged by the content that was read, or by what the token finds afterwards.
 //! - These journeys share no choices with the others, so they change none of their seeds.
 
+mod attempts;
 mod changes;
 mod compare;
+mod credential;
+mod device;
 mod leaver;
 mod office;
+mod receiver;
 mod remedies;
 mod visitor;
 
@@ -22,15 +28,16 @@ use std::ops::Range;
 
 use anyhow::{Context, Result, ensure};
 use gossamer_actions::access::Remedy;
+use gossamer_proto::rights::EVERYTHING;
 use gossamer_proto::v1::{AccessRow, Road};
 
 use self::changes::Change;
 pub(crate) use self::leaver::take_leaver_journey;
-use self::office::{DOCS, Office};
+use self::office::{DOCS, Office, TOPIC_SCOPE};
 use crate::dice::{Dice, HOME};
 
 /// Number of changes between two comparisons.
-const CHANGES_PER_ROUND: usize = 6;
+const CHANGES_PER_ROUND: usize = 8;
 
 /// Whether some visitor takes this road. A new road has to be given a visitor, or a reason.
 fn is_visited(road: Road) -> bool {
@@ -38,15 +45,13 @@ fn is_visited(road: Road) -> bool {
     match road {
         Token | Grant | Membership | Link | UserPolicy | Session | S3Key | SmbPassword | WebdavPassword
         | PairedFolder | AccessKey | BucketPolicy | BucketAcl | AuthenticatedAcl | PublicObject
-        | HardLink => true,
-        // These lead to a session or a link, and hashing their passwords would take most of the time.
-        Password | Invitation | GuardedLink => false,
+        | HardLink | Password | GuardedLink | Hook | Backup => true,
         // The journey in `leaver` takes these. An administrator would explain every success of its key, and so hide the other roads.
         Administrator | MappedMembership | ProviderAccount | ProviderClaim => false,
-        // No client makes these requests, or they need another machine.
-        Unspecified | NoToken | Machines | OpenRelay | OpenTopics | Lifecycle | Hook | Mirror | Backup => {
-            false
-        }
+        // An invitation works only once, and the others need further programs. `access::roads` in `cli/tests/it/` takes them.
+        Invitation | OpenRelay | OpenTopics | Mirror => false,
+        // No client makes these requests.
+        Unspecified | NoToken | Machines | Lifecycle => false,
     }
 }
 
@@ -81,8 +86,8 @@ fn take_journey(seed: u64, trace: &mut Vec<String>, needed: &mut BTreeSet<Road>)
         }
         needed.extend(compare::check(&office, None)?);
     }
-    // Hard links are roads only into a part of the bucket.
-    for place in [DOCS, HOME] {
+    // Hard links are roads only into a part of the bucket, and topics only into everything.
+    for place in [DOCS, HOME, EVERYTHING] {
         while let Some(row) = dice.pick(list_closable(&office, place)?) {
             let remedy = Remedy::of(&row).context("no remedy")?;
             trace.push(remedy.to_string());
@@ -103,6 +108,7 @@ fn take_journey(seed: u64, trace: &mut Vec<String>, needed: &mut BTreeSet<Road>)
 fn list_closable(office: &Office, place: &str) -> Result<Vec<AccessRow>> {
     let mut rows = office.report(place)?;
     rows.retain(|row| row.who != office::ADMIN && !matches!(row.road(), Road::Token | Road::Machines));
+    rows.retain(|row| place != EVERYTHING || row.place == TOPIC_SCOPE);
     rows.sort_by_key(|row| {
         (row.road, office.visitors.iter().position(|it| it.who == row.who), row.place.clone())
     });

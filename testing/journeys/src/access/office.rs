@@ -1,8 +1,9 @@
 //! One machine with a few files, people, programs and groups, none of which has a right to them yet.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use bytes::Bytes;
 use gossamer_actions::access::{Length, Report};
 use gossamer_client::groups::Groups;
@@ -17,7 +18,9 @@ use gossamer_proto::v1::{AccessKey, AccessRow, GroupStep, Road};
 use gossamer_s3_client::{Method, Request, Store};
 use gossamer_world::random::Kernel;
 
-use super::visitor::{Interface, Visitor, connect_s3};
+use super::credential::{Credential, Door, connect_s3};
+use super::device::Device;
+use super::visitor::{Interface, Visitor};
 use crate::dice::HOME;
 
 pub(super) const DOCS: &str = "home/docs/";
@@ -25,6 +28,9 @@ pub(super) const DOCS: &str = "home/docs/";
 pub(super) const FOLDERS: [&str; 3] = [DOCS, "home/docs/deep/", "home/out/"];
 /// What they try to read. The last one may become a hard link of the first.
 pub(super) const FILES: [&str; 3] = ["home/docs/a", "home/docs/deep/b", "home/out/c"];
+/// Where they try to publish and subscribe, and the scope that grants it.
+pub(super) const TOPIC: &str = "office/door";
+pub(super) const TOPIC_SCOPE: &str = "$topics/office/#";
 pub(super) const PEOPLE: [&str; 2] = ["anna", "ben"];
 pub(super) const GROUPS: [&str; 2] = ["@staff", "@tax"];
 /// A key that the first person has made.
@@ -36,15 +42,20 @@ pub(super) const USER: &str = "scanner";
 /// The key with which the journey changes the settings of S3.
 pub(super) const ADMIN: &str = "admin";
 const LOBBY: &str = "lobby/";
+/// Devices from this number on show credentials at doors. Those below it belong to the visitors.
+const FIRST_TRYING_DEVICE: u16 = 1000;
 
 pub(super) struct Office {
-    /// Every credential that was ever issued, at each of its interfaces.
+    /// Every credential that was ever issued, at each door that knows it.
     pub(super) visitors: Vec<Visitor>,
     /// The files whose own access control list is `private`.
     pub(super) private_files: BTreeSet<String>,
     /// The sessions of the people, with their clients.
     pub(super) people: Vec<(Token, Client)>,
+    /// How many there have been.
+    pub(super) inspections: Cell<u32>,
     admin: Store,
+    next_device: u16,
     /// It is dropped last.
     pub(super) machine: Machine,
 }
@@ -54,19 +65,23 @@ impl Office {
         let machine = Machine::start(tempfile::tempdir()?)?;
         let Machine { waiter, client, .. } = &machine;
         waiter.wait(client.configure_text(TextSetting::S3PublicAcls, ON))?;
-        add_login(&machine, client, ADMIN, (EVERYTHING, Rights::OWN))?;
-        let admin = connect_s3(&machine, Some((ADMIN, &make_secret(ADMIN))))?;
+        waiter.wait(client.configure_text(TextSetting::HookTargets, "127.0.0.1"))?;
+        let (admin, _) = add_login(&machine, client, ADMIN, (EVERYTHING, Rights::OWN))?;
+        let admin = connect_s3(&machine, Some(admin.describe_for_s3()))?;
         let mut office = Office {
             visitors: Vec::new(),
             private_files: BTreeSet::new(),
             people: Vec::new(),
+            inspections: Cell::default(),
             admin,
+            next_device: FIRST_TRYING_DEVICE,
             machine,
         };
         office.call_s3(&Request::new(Method::PUT, HOME.trim_end_matches('/'), ""))?;
         FILES.iter().try_for_each(|name| office.put(name, name))?;
-        office.add_visitor("", Some((Road::Token, "")), Interface::Library(office.machine.client.clone()));
-        office.add_s3_visitor("", None, None)?;
+        let token = Credential::of_key(&office.machine.token).with_row(Road::Token, "");
+        office.add_credential(&Credential { id: "token".to_owned(), ..token }, &[Door::KeyForm])?;
+        office.add_visitor("", Interface::S3(connect_s3(&office.machine, None)?));
         PEOPLE.iter().try_for_each(|name| office.add_person(name))?;
         office.add_programs()?;
         for group in GROUPS {
@@ -101,22 +116,50 @@ impl Office {
         self.machine.waiter.wait(Users(&self.machine.client).change("change a user".to_owned(), change))
     }
 
-    pub(super) fn add_visitor(&mut self, who: &str, credential: Option<(Road, &str)>, interface: Interface) {
-        let credential = credential.map(|(road, id)| (road, id.to_owned()));
-        self.visitors.push(Visitor { who: who.to_owned(), credential, interface });
+    /// Returns a device that nobody has used yet.
+    pub(super) fn take_device(&mut self) -> Device {
+        self.next_device += 1;
+        Device { number: self.next_device, page: self.machine.page }
     }
 
-    fn add_s3_visitor(&mut self, who: &str, road: Option<Road>, login: Option<(&str, &str)>) -> Result<()> {
-        let store = connect_s3(&self.machine, login)?;
-        self.add_visitor(who, road.zip(login.map(|(id, _)| id)), Interface::S3(store));
+    /// Adds a visitor that shows no credential.
+    pub(super) fn add_visitor(&mut self, who: &str, interface: Interface) {
+        self.visitors.push(Visitor { who: who.to_owned(), credential: None, door: None, interface });
+    }
+
+    /// Shows a credential at every door, and adds a visitor for each that knows it. Those that are `promised` have to.
+    pub(super) fn add_credential(&mut self, credential: &Credential, promised: &[Door]) -> Result<()> {
+        let Credential { who, row, .. } = credential;
+        let device = self.take_device();
+        for door in Door::ALL {
+            let entered = credential.enter(door, &self.machine, device)?;
+            if entered.is_some() {
+                eprint!("{door:?} ");
+            }
+            ensure!(entered.is_some() || !promised.contains(&door), "{door:?} refuses {who:?} with {row:?}");
+            self.visitors.extend(entered.map(|interface| Visitor {
+                who: who.clone(),
+                credential: row.clone(),
+                door: Some(door),
+                interface,
+            }));
+        }
+        eprintln!("DOORS {who} {row:?}");
         Ok(())
+    }
+
+    /// Adds the visitors of a login session. Returns its client.
+    pub(super) fn add_session(&mut self, session: &Token) -> Result<Client> {
+        let client = connect(&self.machine, session.clone())?;
+        let credential = Credential::of_key(session).with_row(Road::Session, &id_of(session).to_string());
+        self.add_credential(&credential, &[Door::KeyForm])?;
+        Ok(client)
     }
 
     /// Adds a key that has an id, and its visitors. Returns its client.
     fn add_key(&mut self, maker: &Client, name: &str, rights: (&str, Rights)) -> Result<Client> {
-        let client = add_login(&self.machine, maker, name, rights)?;
-        self.add_visitor(name, None, Interface::Library(client.clone()));
-        self.add_s3_visitor(name, None, Some((name, &make_secret(name))))?;
+        let (credential, client) = add_login(&self.machine, maker, name, rights)?;
+        self.add_credential(&credential, &[Door::KeyForm, Door::S3, Door::Sts])?;
         Ok(client)
     }
 
@@ -127,32 +170,41 @@ impl Office {
         let token = self.machine.token.clone();
         let client = self.add_key(&owner, name, (LOBBY, Rights::READ))?;
 
-        let invitation = token.for_client(name, &Kernel)?;
-        waiter.wait(owner.invite(&invitation, &[]))?;
-        let session = waiter.wait(owner.accept_invitation(&invitation, PasswordHash::unmatchable(), ""))?;
-        connect(&self.machine, session.clone())?;
-        let browser = Interface::sign_in(&self.machine, &session)?;
-        self.add_visitor(name, Some((Road::Session, &id_of(&session).to_string())), browser);
+        let accepted = token.for_client(name, &Kernel)?;
+        waiter.wait(owner.invite(&accepted, &[]))?;
+        let password = format!("the-password-of-{name}");
+        let hash = PasswordHash::new(&password, &Kernel)?;
+        let session = waiter.wait(owner.accept_invitation(&accepted, hash, ""))?;
+        self.add_session(&session)?;
+        let credential = Credential::of_secret(name, &password).with_row(Road::Password, "");
+        self.add_credential(&credential, &[Door::PasswordForm])?;
+
+        let open = token.for_client(name, &Kernel)?;
+        waiter.wait(owner.invite(&open, &[]))?;
+        self.add_credential(
+            &Credential::of_key(&open).with_row(Road::Invitation, &id_of(&open).to_string()),
+            &[],
+        )?;
 
         let secret = make_secret(&format!("{name}-for-s3"));
         let for_s3 = token.of_secret(name, &secret)?;
         waiter.wait(client.add_s3_key(&for_s3, &secret, ""))?;
-        self.add_s3_visitor(name, Some(Road::S3Key), Some((&id_of(&for_s3).to_string(), &secret)))?;
+        connect(&self.machine, for_s3.clone())?;
+        let credential = Credential::of_secret(name, &secret).with_key(&for_s3);
+        self.add_credential(&credential.with_row(Road::S3Key, &id_of(&for_s3).to_string()), &[Door::S3])?;
 
-        for (protocol, road) in [
-            (Protocol::Smb, Road::SmbPassword),
-            (Protocol::Pair, Road::PairedFolder),
-            (Protocol::WebDav, Road::WebdavPassword),
+        for (protocol, road, door) in [
+            (Protocol::Smb, Road::SmbPassword, Door::Library),
+            (Protocol::Pair, Road::PairedFolder, Door::Library),
+            (Protocol::WebDav, Road::WebdavPassword, Door::WebDav),
         ] {
             let request = PasswordRequest { name, protocol, device: "", former: FormerPassword::Stays };
             let made = waiter.wait(owner.add_program_password(&token, request))?;
-            let client = connect(&self.machine, made.key)?;
-            // Samba's mounts and paired folders use the library with this key.
-            let interface = match protocol {
-                Protocol::Smb | Protocol::Pair => Interface::Library(client),
-                Protocol::WebDav => Interface::WebDav(format!("{name}:{}", made.password)),
-            };
-            self.add_visitor(name, Some((road, &made.id.to_string())), interface);
+            connect(&self.machine, made.key.clone())?;
+            let credential = Credential::of_secret(name, &made.password).with_row(road, &made.id.to_string());
+            // Samba's mounts and paired folders use the library with this key. That of WebDAV never leaves the gateway.
+            let key = (door == Door::Library).then_some(made.key);
+            self.add_credential(&Credential { key, ..credential }, &[door])?;
         }
         self.people.push((session, client));
         Ok(())
@@ -169,10 +221,15 @@ impl Office {
         self.add_key(&maker, CAMERA, (HOME, Rights::READ | Rights::WRITE))?;
         waiter.wait(owner.grant_key(PEOPLE[0], &[], &[HOME.to_owned()]))?;
 
-        let user = describe_user(&self.machine.token, USER, &make_secret(USER), &Kernel)?;
+        let secret = make_secret(USER);
+        let user = describe_user(&self.machine.token, USER, &secret, &Kernel)?;
         let name = user.name.clone();
         self.change_users(UserChange::PutUser(user))?;
-        self.add_s3_visitor(&name, None, Some((USER, &make_secret(USER))))?;
+        let key = self.machine.token.of_secret(&name, &secret)?;
+        let credential =
+            Credential { id: USER.to_owned(), ..Credential::of_secret(&name, &secret).with_key(&key) };
+        self.add_credential(&credential, &[Door::S3, Door::Sts])?;
+
         let id = "further-key";
         let further = AccessKey {
             id: id.to_owned(),
@@ -181,7 +238,8 @@ impl Office {
             ..AccessKey::default()
         };
         self.change_users(UserChange::AddAccessKey(further))?;
-        self.add_s3_visitor(&name, Some(Road::AccessKey), Some((id, &make_secret(id))))
+        let credential = Credential::of_secret(&name, &make_secret(id)).with_row(Road::AccessKey, id);
+        self.add_credential(&credential, &[Door::S3])
     }
 }
 
@@ -194,11 +252,11 @@ fn add_login(
     maker: &Client,
     name: &str,
     (scope, rights): (&str, Rights),
-) -> Result<Client> {
+) -> Result<(Credential, Client)> {
     let secret = make_secret(name);
     let key = machine.token.of_secret(name, &secret)?;
     machine.waiter.wait(maker.add_login(&key, (name, &secret), &[(scope.to_owned(), rights)], None))?;
-    connect(machine, key)
+    Ok((Credential::of_secret(name, &secret).with_key(&key), connect(machine, key)?))
 }
 
 /// Returns when the queue server knows the key.

@@ -1,9 +1,10 @@
 //! Does what the command of a row does.
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result, bail};
 use gossamer_actions::access::Remedy;
 use gossamer_client::administrators::Administrators;
 use gossamer_client::groups::Groups;
+use gossamer_proto::v1::backup_change::Kind as BackupChange;
 use gossamer_proto::v1::user_change::Kind as UserChange;
 use gossamer_proto::v1::{GroupStep, SwitchUser};
 use gossamer_s3_client::{Method, Request};
@@ -35,12 +36,20 @@ pub(super) fn apply(remedy: Remedy<'_>, office: &mut Office) -> Result<()> {
             office.set_acl(name, "private")
         }
         Remedy::RemoveName(name) => waiter.wait(client.delete(name, None)).map(drop),
+        Remedy::RemoveHook(number) => {
+            let hooks = waiter.wait(client.subscriptions())?;
+            let hook = hooks.iter().find(|hook| hook.number.to_string() == number).context("no such hook")?;
+            waiter.wait(client.unsubscribe(hook))
+        }
+        Remedy::RemoveBackupJob(name) => {
+            let backups = waiter.wait(client.backups())?;
+            let job = backups.job(name).context("no such job")?;
+            waiter.wait(client.change_backup(job, BackupChange::Remove(true))).map(drop)
+        }
         Remedy::ReplaceToken
         | Remedy::CloseRelay { .. }
         | Remedy::CloseTopics
         | Remedy::DeleteLifecycle(_)
-        | Remedy::RemoveHook(_)
-        | Remedy::RemoveMirror(_)
-        | Remedy::RemoveBackupJob(_) => bail!("no change opens what `{remedy}` closes"),
+        | Remedy::RemoveMirror(_) => bail!("no change opens what `{remedy}` closes"),
     }
 }

@@ -1,102 +1,97 @@
 //! A credential at an interface. Its attempts ignore refusals: the caller looks at what has happened.
 
-use std::net::{Ipv4Addr, SocketAddr};
+use std::collections::BTreeSet;
+use std::fmt;
+use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use bytes::Bytes;
-use data_encoding::BASE64;
-use gossamer_client::{Client, PutOptions, Token};
-use gossamer_in_process::Machine;
+use gossamer_client::topics::properties::Properties;
+use gossamer_client::topics::{Brokers, Topics};
+use gossamer_client::{Client, PutOptions};
 use gossamer_proto::v1::Road;
-use gossamer_s3_client::{self as s3, Credentials, Endpoint, Store};
-use http_body_util::{BodyExt, Full};
-use hyper::client::conn::http1::handshake;
-use hyper::header::{AUTHORIZATION, COOKIE, HOST, ORIGIN, SET_COOKIE};
-use hyper::{Method, Request, Response};
-use hyper_util::rt::TokioIo;
+use gossamer_s3_client::{self as s3, Store};
+use hyper::{Method, Response};
 use serde_json::{Value, json};
-use tokio::net::TcpSocket;
+use tokio::sync::Mutex;
+
+use super::credential::Door;
+use super::device::{Device, Proof};
+use super::receiver::Receiver;
+use crate::drivers::Disks;
 
 pub(super) const CONTENT: Bytes = Bytes::from_static(b"a visitor was here");
+/// What the topics of files begin with.
+const FILE_TOPICS: &str = "$files/";
+const BROKER_TIMEOUT: Duration = Duration::from_secs(20);
 
 pub(super) struct Visitor {
-    /// The name of its key; empty for the token and for strangers.
+    /// Who it is in rows; empty for the token and for strangers.
     pub(super) who: String,
     /// The road and the id of its credential, unless that is the key's own.
     pub(super) credential: Option<(Road, String)>,
+    /// `None` if it has shown no credential.
+    pub(super) door: Option<Door>,
     pub(super) interface: Interface,
 }
 
 pub(super) enum Interface {
     Library(Client),
+    /// It keeps its connection for as long as the broker lets it.
+    Topics(Box<Mutex<Topics>>),
     S3(Store),
     /// With its cookie.
     Browser(String),
+    /// What a browser signs in with. Each visit is one of a new `Browser`.
+    PasswordForm(Value),
     /// With `NAME:PASSWORD`.
     WebDav(String),
+    /// The cookie is that for its password, if one was given.
     Link {
         path: String,
+        cookie: Option<String>,
     },
     UploadLink {
         path: String,
         folder: String,
     },
+    Hook(Receiver),
+    Backup(Disks),
 }
 
-/// A device that calls the port of the web UI. Each has an address of its own, so that the limit on wrong passwords stops no other.
-#[derive(Clone, Copy)]
-pub(super) struct Device {
-    pub(super) number: u8,
-    pub(super) page: SocketAddr,
-}
-
-pub(super) fn connect_s3(machine: &Machine, login: Option<(&str, &str)>) -> Result<Store> {
-    let key = login.map(|(id, secret)| Credentials {
-        id: id.to_owned(),
-        secret: secret.to_owned(),
-        session_token: None,
-    });
-    machine.waiter.wait(Store::new(s3::Config::new(Endpoint::parse(&machine.s3_url)?.0, key)))
+impl fmt::Display for Visitor {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{:?} with {:?} at {:?}", self.who, self.credential, self.door)
+    }
 }
 
 impl Interface {
-    pub(super) fn sign_in(machine: &Machine, key: &Token) -> Result<Interface> {
-        let device = Device { number: 0, page: machine.page };
-        let body = json!({ "key": key.to_string() }).to_string();
-        let browser = Interface::Browser(String::new());
-        let answer = machine.waiter.wait(browser.send(device, Method::POST, "/api/session", body.into()))?;
-        let cookie = answer.headers().get(SET_COOKIE).context("the page sets no cookie")?.to_str()?;
-        Ok(Interface::Browser(cookie.split(';').take(1).collect()))
+    pub(super) fn connect_topics(client: Client) -> Interface {
+        Interface::Topics(Box::new(Mutex::new(Topics::new(Brokers::new(client), BROKER_TIMEOUT))))
     }
 
-    /// Returns the answer, which may be a refusal.
-    pub(super) async fn read(&self, device: Device, name: &str) -> Result<Bytes> {
-        let path = match self {
+    /// Returns the answer, which may be a refusal. `None` if the interface has no such request.
+    pub(super) async fn read(&self, device: Device, name: &str) -> Result<Option<Bytes>> {
+        Ok(match self {
             Interface::Library(client) => {
-                return Ok(client
-                    .get_bytes(name, u64::MAX)
-                    .await
-                    .map(|(_, content)| content)
-                    .unwrap_or_default());
+                Some(client.get_bytes(name, u64::MAX).await.map(|(_, content)| content).unwrap_or_default())
             }
-            Interface::S3(store) => {
-                return Ok(store.call(&address(Method::GET, name)).await.unwrap_or_default());
-            }
-            _ => self.locate(name),
-        };
-        Ok(self.send(device, Method::GET, &path, Bytes::new()).await?.into_body())
+            Interface::S3(store) => Some(store.call(&address(Method::GET, name)).await.unwrap_or_default()),
+            _ => self.send(device, Method::GET, name, Bytes::new()).await?.map(Response::into_body),
+        })
     }
 
     pub(super) async fn write(&self, device: Device, name: &str) -> Result<()> {
         match self {
             Interface::Library(client) => drop(client.put_bytes(name, CONTENT, PutOptions::default()).await),
+            Interface::Topics(topics) => drop(publish(topics, &format!("{FILE_TOPICS}{name}")).await),
             Interface::S3(store) => drop(store.call(&address(Method::PUT, name).body(CONTENT)).await),
             Interface::UploadLink { path, folder } => {
                 if let Some(rest) = name.strip_prefix(folder) {
-                    self.upload(device, path, rest).await?;
+                    upload(device, path, rest).await?;
                 }
             }
-            _ => drop(self.send(device, Method::PUT, &self.locate(name), CONTENT).await?),
+            _ => drop(self.send(device, Method::PUT, name, CONTENT).await?),
         }
         Ok(())
     }
@@ -105,54 +100,74 @@ impl Interface {
         match self {
             Interface::Library(client) => drop(client.delete(name, None).await),
             Interface::S3(store) => drop(store.call(&address(Method::DELETE, name)).await),
-            Interface::Browser(_) => {
-                self.send(device, Method::POST, "/api/delete", json!({ "names": [name] }).to_string().into())
-                    .await?;
+            Interface::Browser(cookie) => {
+                let names = json!({ "names": [name] }).to_string();
+                device.send(Proof::Cookie(cookie), Method::POST, "/api/delete", names.into()).await?;
             }
-            _ => drop(self.send(device, Method::DELETE, &self.locate(name), Bytes::new()).await?),
+            _ => drop(self.send(device, Method::DELETE, name, Bytes::new()).await?),
         }
         Ok(())
     }
 
-    fn locate(&self, name: &str) -> String {
+    /// Returns the names of the changed files that it was told since the last call, and asks to be told more. `None` if the interface
+    /// tells none.
+    pub(super) async fn listen(&self) -> Option<BTreeSet<String>> {
         match self {
-            Interface::WebDav(_) => format!("/dav/{name}"),
-            Interface::Link { path } | Interface::UploadLink { path, .. } => format!("{path}{name}"),
-            _ => format!("/files/{name}"),
-        }
-    }
-
-    async fn upload(&self, device: Device, link: &str, name: &str) -> Result<()> {
-        let uploads = format!("{link}uploads");
-        let file = Bytes::from(json!({ "name": name, "size": CONTENT.len() }).to_string());
-        let begun = self.send(device, Method::POST, &uploads, file.clone()).await?;
-        let begun: Value = serde_json::from_slice(begun.body()).unwrap_or_default();
-        if let Some(id) = begun["upload"].as_str() {
-            self.send(device, Method::PUT, &format!("{uploads}/{id}/1"), CONTENT).await?;
-            self.send(device, Method::POST, &format!("{uploads}/{id}"), file).await?;
-        }
-        Ok(())
-    }
-
-    async fn send(&self, device: Device, method: Method, path: &str, body: Bytes) -> Result<Response<Bytes>> {
-        let request = Request::builder().method(method).uri(path).header(HOST, device.page.to_string());
-        let request = match self {
-            Interface::WebDav(login) => {
-                request.header(AUTHORIZATION, format!("Basic {}", BASE64.encode(login.as_bytes())))
+            Interface::Hook(receiver) => Some(receiver.take_names().await),
+            Interface::Topics(topics) => {
+                let mut topics = topics.lock().await;
+                // Whatever the answer is, it follows the messages that the broker has sent so far.
+                drop(topics.subscribe(&format!("{FILE_TOPICS}#")).await);
+                let messages = std::iter::from_fn(|| topics.arrived());
+                Some(
+                    messages.filter_map(|it| it.topic.strip_prefix(FILE_TOPICS).map(str::to_owned)).collect(),
+                )
             }
-            Interface::Browser(cookie) => request
-                .header(ORIGIN, format!("http://{}", device.page))
-                .header(COOKIE, cookie)
-                .header("x-gossamer", "1"),
-            _ => request,
-        };
-        let socket = TcpSocket::new_v4()?;
-        socket.bind((Ipv4Addr::new(127, 0, 1, device.number + 1), 0).into())?;
-        let (mut sender, connection) = handshake(TokioIo::new(socket.connect(device.page).await?)).await?;
-        tokio::spawn(connection);
-        let (head, body) = sender.send_request(request.body(Full::new(body))?).await?.into_parts();
-        Ok(Response::from_parts(head, body.collect().await?.to_bytes()))
+            _ => None,
+        }
     }
+
+    /// Requests a file at the port of the web UI. `None` if the interface is elsewhere.
+    async fn send(
+        &self,
+        device: Device,
+        method: Method,
+        name: &str,
+        body: Bytes,
+    ) -> Result<Option<Response<Bytes>>> {
+        let (proof, root) = match self {
+            Interface::Browser(cookie) => (Proof::Cookie(cookie), "/files/"),
+            Interface::WebDav(login) => (Proof::Basic(login), "/dav/"),
+            Interface::Link { path, cookie } => {
+                (cookie.as_deref().map_or(Proof::Nothing, Proof::Cookie), path.as_str())
+            }
+            Interface::UploadLink { path, .. } => (Proof::Nothing, path.as_str()),
+            _ => return Ok(None),
+        };
+        device.send(proof, method, &format!("{root}{name}"), body).await.map(Some)
+    }
+}
+
+/// Whether the broker accepts a message.
+pub(super) async fn publish(topics: &Mutex<Topics>, topic: &str) -> bool {
+    topics.lock().await.publish(topic, CONTENT, false, Properties::default()).await.is_ok()
+}
+
+/// Whether the broker accepts a subscription.
+pub(super) async fn subscribe(topics: &Mutex<Topics>, topic: &str) -> bool {
+    topics.lock().await.subscribe(topic).await.is_ok()
+}
+
+async fn upload(device: Device, link: &str, name: &str) -> Result<()> {
+    let uploads = format!("{link}uploads");
+    let file = Bytes::from(json!({ "name": name, "size": CONTENT.len() }).to_string());
+    let begun = device.send(Proof::Nothing, Method::POST, &uploads, file.clone()).await?;
+    let begun: Value = serde_json::from_slice(begun.body()).unwrap_or_default();
+    if let Some(id) = begun["upload"].as_str() {
+        device.send(Proof::Nothing, Method::PUT, &format!("{uploads}/{id}/1"), CONTENT).await?;
+        device.send(Proof::Nothing, Method::POST, &format!("{uploads}/{id}"), file).await?;
+    }
+    Ok(())
 }
 
 fn address(method: Method, name: &str) -> s3::Request {

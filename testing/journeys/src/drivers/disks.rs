@@ -29,7 +29,7 @@ pub(crate) struct Disks {
 }
 
 impl Disks {
-    pub(super) fn new() -> Result<Disks> {
+    pub(crate) fn new() -> Result<Disks> {
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
         let disks =
             Disks { key: Key::generate(), labels: BTreeMap::new(), runtime, folder: tempfile::tempdir()? };
@@ -79,20 +79,14 @@ impl Disks {
 
     /// `backup run`.
     pub(crate) fn run_job(&mut self, machine: &Machine, label: Label) -> Result<()> {
-        let Machine { waiter, client, .. } = machine;
-        let listed = waiter.wait(client.backups())?;
-        let asked =
-            waiter.wait(client.change_backup(listed.job(JOB).context("no job")?, Kind::Request(true)))?;
-        let requested = asked.job(JOB).context("no job")?.requested;
-        let ended = waiter.poll("the backup", async || {
-            let job = client.backups().await.ok()?.job(JOB)?.clone();
-            let [succeeded, failed] =
-                [job.succeeded, job.failed].map(|run| run.filter(|run| run.index >= requested));
-            succeeded.map(Ok).or_else(|| failed.map(Err))
-        })?;
-        let run = ended.map_err(|failed| anyhow!("the backup has failed: {}", failed.problem))?;
-        self.labels.insert(BackupId::new(run.index, run.unix_ms), label);
+        self.labels.insert(request_backup(machine)?.context("no job")?, label);
         Ok(())
+    }
+
+    /// Whether `backup run` adds a backup to the disk.
+    pub(crate) fn try_backup(&self, machine: &Machine) -> Result<bool> {
+        let Some(id) = request_backup(machine)? else { return Ok(false) };
+        Ok(self.open_repository()?.backups()?.contains(&id))
     }
 
     /// `backup ls TARGET`: the oldest first.
@@ -135,6 +129,23 @@ impl Disks {
     fn shelved(&self) -> PathBuf {
         self.folder.path().join("shelf")
     }
+}
+
+/// Returns the backup that the job has made; `None` if there is no job.
+fn request_backup(machine: &Machine) -> Result<Option<BackupId>> {
+    let Machine { waiter, client, .. } = machine;
+    let listed = waiter.wait(client.backups())?;
+    let Some(job) = listed.job(JOB) else { return Ok(None) };
+    let asked = waiter.wait(client.change_backup(job, Kind::Request(true)))?;
+    let requested = asked.job(JOB).context("no job")?.requested;
+    let ended = waiter.poll("the backup", async || {
+        let job = client.backups().await.ok()?.job(JOB)?.clone();
+        let [succeeded, failed] =
+            [job.succeeded, job.failed].map(|run| run.filter(|run| run.index >= requested));
+        succeeded.map(Ok).or_else(|| failed.map(Err))
+    })?;
+    let run = ended.map_err(|failed| anyhow!("the backup has failed: {}", failed.problem))?;
+    Ok(Some(BackupId::new(run.index, run.unix_ms)))
 }
 
 fn describe_options(keep_last: Option<u32>) -> PolicyChange {

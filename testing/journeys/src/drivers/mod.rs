@@ -20,7 +20,7 @@ use gossamer_mount::stand_in::Stat;
 
 pub(crate) use self::command::Credential;
 use self::command::{Command, Since};
-use self::disks::Disks;
+pub(crate) use self::disks::Disks;
 use self::laptop::Laptop;
 pub(crate) use self::mount::Mount;
 use self::page::{Link, Page};

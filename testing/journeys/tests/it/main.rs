@@ -17,17 +17,17 @@ fn seeds_pass() {
 
 #[test]
 fn access_lists_what_credentials_can_do() {
-    run(&["access", "0"]);
+    visit(&["access", "0"]);
 }
 
 #[test]
 fn hidden_roads_are_found() {
-    run(&["access", "1..5", "--hide"]);
+    visit(&["access", "1..5", "--hide"]);
 }
 
 #[test]
 fn a_disabled_person_loses_everything() {
-    run(&["leaver"]);
+    visit(&["leaver"]);
 }
 
 #[test]
@@ -53,6 +53,13 @@ fn saves_keep_what_a_full_disk_has_accepted() {
 #[test]
 fn known_bugs_are_found() {
     run(&["bugs", BUG_SEEDS]);
+}
+
+/// Runs journeys of access, which ask for temporary S3 credentials with `curl`.
+fn visit(arguments: &[&str]) {
+    if !lacks(&[Need::Program("curl")]) {
+        run(arguments);
+    }
 }
 
 fn run(arguments: &[&str]) {
