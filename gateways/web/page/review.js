@@ -1,6 +1,8 @@
 /** What a person is asked after the provider has refused them: somebody who had their account may have left ways in. */
 
 import { ask as request } from './api.js';
+import { actionButton } from './button.js';
+import { confirmAndSend } from './confirm.js';
 import { ask } from './dialog.js';
 import { el } from './elements.js';
 import { session } from './session.js';
@@ -16,16 +18,16 @@ export function review() {
   const fail = (problem) => { error.textContent = problem.message; };
   /**
    * @param {string} what
-   * @param {string} path at which it is ended
+   * @param {(question: {title: string, button: string}) => unknown} end
    */
-  const line = (what, path) => {
-    const end = () => ask({ title: `End the ${what}?`, button: 'End it', danger: true, act: () => request('DELETE', path, { confirmed: true }).then(draw) });
-    return el('li', {}, el('b', {}, what), el('button', { type: 'button', 'aria-label': `End the ${what}`, onclick: end }, 'End'));
-  };
+  const line = (what, end) => el('li', {}, el('b', {}, what),
+    actionButton('End', () => end({ title: `End the ${what}?`, button: 'End it' }), { name: `End the ${what}` }));
   /** @param {Key} key */
-  const keyLine = ({ name, link }) => line(link ? `link to ${link.name}` : `key ${name}`, `/api/keys/${encodeURIComponent(name)}`);
+  const keyLine = ({ name, link }) => line(link ? `link to ${link.name}` : `key ${name}`,
+    (question) => confirmAndSend({ ...question, method: 'DELETE', path: `/api/keys/${encodeURIComponent(name)}` }).then((sent) => sent && draw()));
   /** @param {Subscription} subscription */
-  const subscriptionLine = ({ id, kind, prefix, target }) => line(`${kind} from ${prefix || 'everything'} to ${target}`, `/api/subscriptions/${id}`);
+  const subscriptionLine = ({ id, kind, prefix, target }) => line(`${kind} from ${prefix || 'everything'} to ${target}`,
+    (question) => ask({ ...question, danger: true, act: () => request('DELETE', `/api/subscriptions/${id}`).then(draw) }));
   const draw = () => {
     Promise.all([request('GET', '/api/keys'), request('GET', '/api/subscriptions')]).then(
       (/** @type {[Key[], Subscription[]]} */ [keys, subscriptions]) =>

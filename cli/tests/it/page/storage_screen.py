@@ -40,6 +40,15 @@ def asks_before_harm(page):
     until(page, lambda: keep.input_value() == before)
     assert gossamer("config", "get", "keep").decode().strip() == before
 
+    save(keep, "1h")
+    shown(page, f"1h instead of {before}")
+    gossamer("config", "set", "keep", "80d")
+    press(page, "Change")
+    shown(page, "1h instead of 80d")
+    press(page, "Cancel")
+    assert gossamer("config", "get", "keep").decode().strip() == "80d"
+    gossamer("config", "set", "keep", before, "--yes")
+
     assert not page.get_by_label("voters").is_visible()
     page.get_by_text("Rare settings").click()
     page.get_by_label("voters").select_option("1")

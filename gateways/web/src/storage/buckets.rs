@@ -90,7 +90,7 @@ pub(super) async fn purge(client: &Client, request: PurgeRequest) -> Result<Resp
         let is_done = purged.ok().transpose()?.is_some();
         Ok(json(&serde_json::json!({ "is_done": is_done })))
     };
-    request.confirmation.run(assess_bucket(&bucket), apply).await
+    request.confirmation.ignore_counts().run(assess_bucket(&bucket), apply).await
 }
 
 /// An empty name would stand for all buckets.

@@ -54,6 +54,40 @@ async fn harmful_settings_need_a_confirmation() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_confirmation_holds_only_for_the_consequences_that_were_shown() {
+    let cluster = Cluster::start().await;
+    let owner = fill(&cluster).await;
+    let send = async |body: Value| owner.send("PUT", "/api/storage/keep", body.to_string()).await;
+    let set =
+        async |keep: &str| send(json!({ "bucket": "cam", "keep": keep, "confirmed": true })).await.status;
+    let ask = async || send(json!({ "bucket": "cam", "keep": "2d", "dry_run": true })).await.json();
+    let agree = async |shown: &Value, ignores_counts: bool| {
+        let body = json!({
+            "bucket": "cam", "keep": "2d", "confirmed": true, "shown": shown, "ignores_counts": ignores_counts
+        });
+        send(body).await.status
+    };
+    assert_eq!(set("30d").await, 204);
+    let shown = ask().await;
+    assert!(shown["lines"][0].as_str().unwrap().ends_with("2d instead of 30d"), "{shown}");
+    assert_eq!(set("80d").await, 204);
+    assert_eq!(agree(&shown, false).await, 412);
+    assert_eq!(agree(&shown, true).await, 412);
+    assert_eq!(agree(&json!({ "lines": [], "question": null }), true).await, 412);
+    assert_eq!(read_bucket(&owner).await["keep"], "80d");
+
+    // From "1 version (7 B)" to "2 versions (11 B)".
+    let shown = ask().await;
+    cluster.client.delete("cam/stays", None).await.unwrap();
+    assert_eq!(agree(&shown, false).await, 412);
+    assert_eq!(agree(&shown, true).await, 204);
+    assert_eq!(read_bucket(&owner).await["keep"], "2d");
+
+    assert_eq!(set("30d").await, 204);
+    assert_eq!(agree(&ask().await, false).await, 204);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_quota_without_room_and_a_purge_need_a_confirmation() {
     let cluster = Cluster::start().await;
     let owner = fill(&cluster).await;
