@@ -1,6 +1,7 @@
 /** Dialogs, including those whose action may take a while or fail. The browser keeps the focus inside, and restores it afterwards. */
 
 import { el, icon, showError } from './elements.js';
+import { rememberFocus } from './focus.js';
 
 /** The number of ids given out so far. One dialog can open over another, so titles and fields need their own. */
 let count = 0;
@@ -22,8 +23,11 @@ export function open(title, children, { wide = false, secret = false, closed } =
   dialog.addEventListener('click', (event) => { if (beganBeside && isBeside(dialog, event) && !isHeld()) dialog.close(); });
   // For browsers that do not know `closedby`.
   dialog.addEventListener('cancel', (event) => { if (isHeld()) event.preventDefault(); });
+  // The browser cannot return to a button that was redrawn meanwhile.
+  const restoreFocus = rememberFocus();
   dialog.addEventListener('close', () => {
     dialog.remove();
+    restoreFocus();
     closed?.();
   });
   document.body.append(dialog);

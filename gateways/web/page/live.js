@@ -6,14 +6,13 @@
 import { isDue, noteActivity } from './activity.js';
 import { ask } from './api.js';
 import { el, showError } from './elements.js';
+import { identify, rememberFocus } from './focus.js';
 
 /** The usual pause between two requests, in ms. */
 const EVERY_MS = 3000;
 
 /** Longest wait for a click to end, in ms. */
 const CLICK_MS = 1000;
-
-const FOCUSABLE = 'a[href], button, input, select, textarea, summary, [tabindex]';
 
 let clickEnded = Promise.resolve();
 addEventListener('pointerdown', () => {
@@ -26,7 +25,7 @@ addEventListener('pointerdown', () => {
 /** An element whose content is drawn from the answers to a `GET`. */
 export class LiveSection {
   /** @type {HTMLElement} */
-  element = el('div', {}, el('p.soft', {}, 'Reading …'));
+  element = el('div', { 'data-live': true }, el('p.soft', {}, 'Reading …'));
   #path;
   #draw;
   #everyMs;
@@ -70,18 +69,21 @@ export class LiveSection {
     const next = el('div', {}, this.#draw(this.#answer));
     const opened = new Set([...this.element.querySelectorAll('details[open]')].map(identify));
     for (const details of next.querySelectorAll('details')) details.open ||= opened.has(identify(details));
-    const focused = this.element.contains(document.activeElement) ? document.activeElement : null;
     const scrolled = [...this.element.querySelectorAll('.wide')].map((table) => table.scrollLeft);
-    this.element.replaceChildren(...next.childNodes);
+    this.#replace([...next.childNodes]);
     for (const [index, table] of this.element.querySelectorAll('.wide').entries()) table.scrollLeft = scrolled[index] ?? 0;
-    if (!focused) return;
-    const successor = [...this.element.querySelectorAll(FOCUSABLE)].find((control) => identify(control) === identify(focused));
-    if (successor instanceof HTMLElement) successor.focus({ preventScroll: true });
   }
 
   stop() {
     this.#isStopped = true;
     this.#cancel();
+  }
+
+  /** @param {Node[]} children */
+  #replace(children) {
+    const restoreFocus = rememberFocus();
+    this.element.replaceChildren(...children);
+    restoreFocus();
   }
 
   #cancel() {
@@ -115,14 +117,6 @@ export class LiveSection {
     this.#answer = undefined;
     this.element.classList.remove('stale');
     const error = showError(el('p.error', { role: 'alert' }), problem);
-    if (!error.isEqualNode(this.element.firstChild)) this.element.replaceChildren(error);
+    if (!error.isEqualNode(this.element.firstChild)) this.#replace([error]);
   }
-}
-
-/**
- * What a control is called, which outlasts a redraw.
- * @param {Element} control
- */
-function identify(control) {
-  return control.getAttribute('aria-label') ?? (control.querySelector(':scope > summary') ?? control).textContent;
 }
