@@ -182,7 +182,9 @@ impl Page {
             Guard::check_change(&call.parts)?;
         }
         match (method, path) {
-            ("GET" | "HEAD", "/" | "/tree") => assets::get("index.html").ok_or_else(nothing_here),
+            ("GET" | "HEAD", "/" | "/tree") => {
+                assets::get("index.html", &call.parts.headers).ok_or_else(nothing_here)
+            }
             ("GET" | "HEAD", "/trust") => self.show_trust().await,
             ("GET" | "HEAD", _) if path.starts_with("/trust/") => self.root_file(path),
             ("GET", "/api/cluster") => self.show_cluster(call.peer).await,
@@ -201,7 +203,7 @@ impl Page {
             ("DELETE", "/api/session") => self.sign_out(call).await,
             _ => {
                 if let Some(name) = path.strip_prefix("/page/") {
-                    return assets::get(name).ok_or_else(nothing_here);
+                    return assets::get(name, &call.parts.headers).ok_or_else(nothing_here);
                 }
                 Guard::check_site(&call.parts)?;
                 let session = self.session(call).await?;

@@ -4,6 +4,7 @@
 
 mod alerts;
 mod applications;
+mod assets;
 mod browser;
 mod cluster;
 mod cookies;
