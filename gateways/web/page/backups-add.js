@@ -1,7 +1,7 @@
 /** Adds a backup job. The machine checks the target and draws a key, and makes the job only after the user has saved that key. */
 
 import { ask } from './api.js';
-import { ask as askUser, field } from './dialog.js';
+import { ask as askUser, awaitUnlessLeft, field } from './dialog.js';
 import { copyable, el } from './elements.js';
 
 /**
@@ -23,8 +23,10 @@ const INTERVALS = [[DAY_MS, 'Every day'], [HOUR_MS, 'Every hour'], [6 * HOUR_MS,
 
 /** @param {() => Promise<void>} added */
 export async function addJob(added) {
-  /** @type {{machines: Machine[], jobs: unknown[]}} */
-  const { machines, jobs } = await ask('GET', '/api/backups');
+  /** @type {?{machines: Machine[], jobs: unknown[]}} */
+  const backups = await awaitUnlessLeft(ask('GET', '/api/backups'));
+  if (!backups) return;
+  const { machines, jobs } = backups;
   const name = makeInput({ required: true, autofocus: true, maxlength: 32, value: jobs.length ? '' : 'main' });
   const machine = el('select', { required: true }, machines.map((one) => el('option', { value: one.id }, nameMachine(one, machines))));
   const target = makeTargetFields();
@@ -33,8 +35,9 @@ export async function addJob(added) {
   let key = '';
   const act = async () => {
     const job = { machine: Number(machine.value), name: name.value.trim(), target: target.read(), ...schedule.read() };
-    /** @type {Prepared} */
-    const prepared = await ask('POST', '/api/backups/prepare', job, { timeout: TARGET_MS });
+    /** @type {?Prepared} */
+    const prepared = await awaitUnlessLeft(ask('POST', '/api/backups/prepare', job, { timeout: TARGET_MS }));
+    if (!prepared) return null;
     key ||= prepared.key;
     confirmKey(job.name, { ...prepared, key }, async () => {
       await ask('POST', '/api/backups/add', { ...job, key }, { timeout: TARGET_MS });

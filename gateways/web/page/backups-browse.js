@@ -3,7 +3,7 @@
 import { ask, query, ROOT } from './api.js';
 import { actionButton } from './button.js';
 import { showPath } from './crumbs.js';
-import { ask as askUser, field, open } from './dialog.js';
+import { ask as askUser, awaitUnlessLeft, field, open } from './dialog.js';
 import { el, icon, say } from './elements.js';
 import { bytes, counted, last, moment, second } from './format.js';
 
@@ -22,8 +22,9 @@ const TARGET_MS = 60_000;
  * @param {() => Promise<void>} begun is called when the machine has begun to put files back
  */
 export async function browseJob(job, begun) {
-  /** @type {Generation[]} */
-  const generations = await ask('GET', `/api/backups/generations${query({ job: job.id })}`, undefined, { timeout: TARGET_MS });
+  /** @type {?Generation[]} */
+  const generations = await awaitUnlessLeft(ask('GET', `/api/backups/generations${query({ job: job.id })}`, undefined, { timeout: TARGET_MS }));
+  if (!generations) return;
   if (!generations.length) throw new Error('This job has not finished a backup yet.');
   const browser = new BackupBrowser(job.id, generations, () => {
     dialog.close();

@@ -1,7 +1,7 @@
 /** Makes a change that may be harmful. The machine names its consequences, as it does for the command line, and the user confirms them. */
 
 import { ask, Problem } from './api.js';
-import { ask as askUser } from './dialog.js';
+import { ask as askUser, watchDeparture } from './dialog.js';
 import { coded, el } from './elements.js';
 
 /** @typedef {{lines: string[], question: string | null}} Consequences */
@@ -11,12 +11,15 @@ import { coded, el } from './elements.js';
 const OUTDATED = 412;
 
 /**
- * Asks for the consequences of a request, and sends it if there are none or the user agrees. Resolves to null if the user does not.
+ * Asks for the consequences of a request, and sends it if there are none or the user agrees. Resolves to null if the user does not, or has
+ * left before the question.
+ *
  * If they change meanwhile, the user is asked again. Counts may never stand still, so they cause only one further question.
  * @param {{title: string, button: string, method: string, path: string, body?: object, timeout?: number}} change
  * @returns {Promise<{answer: any} | null>}
  */
 export async function confirmAndSend({ title, button, method, path, body = {}, timeout }) {
+  const hasLeft = watchDeparture();
   let isRepeated = false;
   for (;;) {
     /** @type {Consequences} */
@@ -24,6 +27,7 @@ export async function confirmAndSend({ title, button, method, path, body = {}, t
     const request = { ...body, shown, confirmed: shown.question !== null, ignores_counts: isRepeated };
     const send = () => readOutcome(ask(method, path, request, { timeout }));
     const isHarmless = !shown.lines.length && shown.question === null;
+    if (!isHarmless && hasLeft()) return null;
     const outcome = await (isHarmless ? send() : askAndSend({ title, button, isRepeated }, shown, send));
     if (outcome !== 'outdated') return outcome;
     if (!isHarmless) isRepeated = true;

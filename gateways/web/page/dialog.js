@@ -6,6 +6,9 @@ import { rememberFocus } from './focus.js';
 /** The number of ids given out so far. One dialog can open over another, so titles and fields need their own. */
 let count = 0;
 
+/** How often the user has left a screen or folder, or signed out. */
+let departures = 0;
+
 /**
  * Shows `children` under a title. Returns the dialog; `closed` is called when it is gone. With `secret`, only its button closes it, because
  * what it shows cannot be shown again.
@@ -42,12 +45,35 @@ function isBeside(dialog, { target, clientX, clientY }) {
 
 /** Closes all dialogs and menus, whatever they show or wait for. */
 export function closeAll() {
+  departures += 1;
   for (const dialog of document.querySelectorAll('dialog')) dialog.close();
 }
 
 /** Closes the dialogs and menus of a screen or folder that the user has left. Those that are at work or show a secret stay. */
 export function closeIdle() {
+  departures += 1;
   for (const dialog of document.querySelectorAll('dialog:not([closedby], [data-busy])')) dialog.close();
+}
+
+/**
+ * Returns a function that tells whether the user has since left the screen or folder, or signed out. No question may open then.
+ * @returns {() => boolean}
+ */
+export function watchDeparture() {
+  const before = departures;
+  return () => departures !== before;
+}
+
+/**
+ * Waits for what a dialog is to show. Resolves to null if the user has left meanwhile, also after a failure.
+ * @template Answer
+ * @param {Promise<Answer>} request
+ * @returns {Promise<Answer | null>}
+ */
+export async function awaitUnlessLeft(request) {
+  const hasLeft = watchDeparture();
+  await Promise.allSettled([request]);
+  return hasLeft() ? null : request;
 }
 
 /**

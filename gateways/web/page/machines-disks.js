@@ -3,7 +3,7 @@
 import { ask as request } from './api.js';
 import { actionButton } from './button.js';
 import { confirmAndSend } from './confirm.js';
-import { ask, field } from './dialog.js';
+import { ask, awaitUnlessLeft, field } from './dialog.js';
 import { coded, el } from './elements.js';
 import { bytes } from './format.js';
 import { drawTable } from './table.js';
@@ -134,8 +134,9 @@ export function drawAddDiskButton(machine, refresh) {
  * @param {() => unknown} refresh
  */
 async function askForDisk(machine, refresh) {
-  /** @type {{path: string, free_bytes: number, total_bytes: number}[]} */
-  const unused = await request('GET', `/api/machines/${machine.id}/unused-disks`);
+  /** @type {{path: string, free_bytes: number, total_bytes: number}[] | null} */
+  const unused = await awaitUnlessLeft(request('GET', `/api/machines/${machine.id}/unused-disks`));
+  if (!unused) return;
   const path = el('input', { required: true, autofocus: true, autocapitalize: 'none', spellcheck: 'false', placeholder: '/mnt/disk2' });
   const choices = unused.map((disk) => el('label.check', {},
     el('input', { type: 'radio', name: 'unused', onchange: () => { path.value = disk.path; } }),

@@ -3,7 +3,7 @@
 import { ask as request } from './api.js';
 import { actionButton } from './button.js';
 import { confirmAndSend } from './confirm.js';
-import { open } from './dialog.js';
+import { awaitUnlessLeft, open } from './dialog.js';
 import { el } from './elements.js';
 
 /** @typedef {import('./machines.js').Machine} Machine */
@@ -57,9 +57,10 @@ async function remove({ id, name }) {
  * @param {Machine} machine
  */
 async function leadElsewhere({ id, name }) {
-  /** @type {{machines: {id: number, alive: boolean, http: ?string}[]}} */
-  const { machines } = await request('GET', '/api/cluster');
-  const others = machines.filter((other) => other.id !== id && other.alive && other.http);
+  /** @type {?{machines: {id: number, alive: boolean, http: ?string}[]}} */
+  const cluster = await awaitUnlessLeft(request('GET', '/api/cluster'));
+  if (!cluster) return;
+  const others = cluster.machines.filter((other) => other.id !== id && other.alive && other.http);
   open(`Remove ${name}`, [
     el('p', {}, `${name} serves this web UI, and cannot remove itself. Sign in at another machine, and remove it there.`),
     el('ul.lines', {}, others.map(({ http }) => el('li', {}, el('a', { href: `${http}/#/machines` }, http)))),

@@ -2,6 +2,7 @@
 
 import { ask } from './api.js';
 import { confirmAndSend } from './confirm.js';
+import { awaitUnlessLeft } from './dialog.js';
 import { counted, last } from './format.js';
 
 /** Longest wait for the versions of a folder to be counted or removed, in ms. */
@@ -16,7 +17,9 @@ const PURGE_MS = 600_000;
 export async function purge(name, version) {
   const title = version ? `Remove a version of ${last(name)}` : `Remove the old versions of ${last(name)}`;
   const path = '/api/purge';
-  const { upto } = await ask('GET', path);
+  const present = await awaitUnlessLeft(ask('GET', path));
+  if (!present) return null;
+  const { upto } = present;
   const sent = await confirmAndSend({ title, button: 'Remove', method: 'POST', path, body: { name, version, upto }, timeout: PURGE_MS });
   if (!sent) return null;
   if (sent.answer.locked) return `${counted(sent.answer.locked, 'version is locked, and stays', 'versions are locked, and stay')}.`;

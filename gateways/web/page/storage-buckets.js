@@ -3,7 +3,7 @@
 import { ask } from './api.js';
 import { actionButton } from './button.js';
 import { confirmAndSend } from './confirm.js';
-import { ask as askUser, field } from './dialog.js';
+import { ask as askUser, awaitUnlessLeft, field } from './dialog.js';
 import { el } from './elements.js';
 import { bytes, counted, encoded } from './format.js';
 import { drawQuota } from './quota.js';
@@ -116,7 +116,9 @@ function changeUndoPeriod({ name, keep }) {
  */
 async function purge(bucket) {
   const path = '/api/storage/purge';
-  const { upto } = await ask('GET', path);
+  const present = await awaitUnlessLeft(ask('GET', path));
+  if (!present) return;
+  const { upto } = present;
   const sent = await confirmAndSend({ title: `Free what undo holds of ${bucket}`, button: 'Purge', method: 'POST', path, body: { bucket, upto } });
   if (sent && !sent.answer.is_done) throw new Error('There was too much to free at once. Choose “Purge” again to free the rest.');
 }
