@@ -5,6 +5,7 @@ import { offerUndo, prospect, retainedFor } from './deleted.js';
 import { ask, field, open } from './dialog.js';
 import { el } from './elements.js';
 import { bytes, counted, encoded, last, number, parent } from './format.js';
+import { forgetHalfMoved } from './half-moved.js';
 import { keepParents } from './keep-folders.js';
 import { spelledField } from './spelling.js';
 
@@ -166,6 +167,7 @@ export function rename({ name: from, folder }, done) {
         question.replaceChildren(el('label.check', {}, replace, folder ? 'Put everything into that folder' : 'Replace that file'));
         throw new Error(folder ? `The folder ${to} is there already. Its files of the same names would be replaced.` : `${to} is there already, and would be lost.`);
       });
+      forgetHalfMoved([from]);
     },
   }, done);
   input.focus();
@@ -199,6 +201,7 @@ export function remove(items, done) {
       // Once deleting has begun, the count would be too low.
       counting.abort();
       await keepParents(names, signal);
+      forgetHalfMoved(names);
       for (let start = 0; start < names.length; start += DELETED) {
         const answer = await send('/api/delete', { names: names.slice(start, start + DELETED), counted_at: (await asked).index });
         since ??= answer.since;

@@ -126,7 +126,7 @@ class Job {
       if (movesFolder && status === NO_ROOM) rememberHalfMoved(from, sent.to);
       throw problem;
     }
-    if (movesFolder) forgetHalfMoved(from);
+    if (movesFolder) forgetHalfMoved([from]);
     this.left.delete(from);
     this.done += 1;
     return true;
