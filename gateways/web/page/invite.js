@@ -45,10 +45,12 @@ export function invite(known, groups, done) {
       ? [el('p', {}, `The person who opens the link chooses a new password for ${known}. That ends the former password and its sessions.`), method]
       : [name.element, choices, method],
     act: async () => {
+      const hasSeenMethod = method.hasChildNodes();
       const hasRights = joined.value().length > 0 || home.checked || hasOwn.checked;
       if (!known && !hasRights) throw new Error('Choose what they may use: a group, a private space, or rights of their own.');
       const asked = known ? { name: known, reset: true } : { name: await name.value(), ...readChoices() };
       await asking;
+      if (method.hasChildNodes() && !hasSeenMethod) throw new Error('This cluster has single sign-on. Choose how they sign in, and press the button again.');
       const link = await request('POST', '/api/invitations', { ...asked, provider: usesProvider.checked });
       dialog.close();
       show(asked.name, link);
