@@ -2,7 +2,7 @@
 
 import { ask as request } from './api.js';
 import { ask, open } from './dialog.js';
-import { coded, copyable, el } from './elements.js';
+import { coded, copyable, el, showError } from './elements.js';
 import { moment } from './format.js';
 import { currentPassword, newPassword } from './password.js';
 import { review } from './review.js';
@@ -18,7 +18,7 @@ export function show(main) {
   const draw = () => {
     request('GET', '/api/sessions').then(
       (/** @type {Child[]} */ all) => list.replaceChildren(...all.length ? all.map((child) => line(child, draw)) : [el('li', {}, 'There are none.')]),
-      (problem) => list.replaceChildren(el('li.error', { role: 'alert' }, problem.message)));
+      (problem) => list.replaceChildren(showError(el('li.error', { role: 'alert' }), problem)));
   };
   if (session.awaits_review) main.append(review());
   const bound = [

@@ -42,6 +42,8 @@ class BackupBrowser {
   #begun;
   #folder = '';
   #request = new AbortController();
+  /** A download goes on in another folder, and ends only with the dialog. */
+  #downloads = new AbortController();
   /** @type {HTMLSelectElement} */
   #generation;
   #crumbs = el('nav.crumbs', { 'aria-label': 'Folder in the backup' });
@@ -65,6 +67,7 @@ class BackupBrowser {
 
   stop() {
     this.#request.abort();
+    this.#downloads.abort();
   }
 
   /** @param {string} folder */
@@ -156,8 +159,15 @@ class BackupBrowser {
   /** @param {Path} path */
   async #download(path) {
     // The machine may have closed the backup since, and the browser would not say why its download fails.
-    const listing = await this.#awaitListing({ ...path, name: '' }, '', this.#request.signal);
-    this.#tell(describeListing(listing, this.#list.childElementCount));
+    const { signal } = this.#downloads;
+    const shown = this.#request;
+    try {
+      const listing = await this.#awaitListing({ ...path, name: '' }, '', signal);
+      if (shown === this.#request) this.#tell(describeListing(listing, this.#list.childElementCount));
+    } catch (problem) {
+      if (signal.aborted) return;
+      throw problem;
+    }
     const { ticket } = await ask('POST', '/api/downloads', { name: `/${path.job}/${path.backup}/${path.name}` });
     el('a', { href: `${ROOT}/api/backups/file${query({ ...path, ticket })}`, download: '' }).click();
   }

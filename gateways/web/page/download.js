@@ -2,7 +2,7 @@
 
 import { ask, query, ROOT } from './api.js';
 import { choose, open } from './dialog.js';
-import { el } from './elements.js';
+import { el, showError } from './elements.js';
 import { counted, encoded, last } from './format.js';
 import { idle } from './upload.js';
 
@@ -35,7 +35,7 @@ export async function download(name, view) {
     el('a', { href: await addressOf(name, { save: 1, ...view }), download: '' }).click();
     return true;
   } catch (problem) {
-    open('Nothing was downloaded', el('p.error', { role: 'alert' }, problem.message));
+    open('Nothing was downloaded', showError(el('p.error', { role: 'alert' }), problem));
     return false;
   }
 }
@@ -59,7 +59,7 @@ export async function downloadSelection(prefix, selected) {
     form.remove();
     return true;
   } catch (problem) {
-    open('Nothing was downloaded', el('p.error', { role: 'alert' }, problem.message));
+    open('Nothing was downloaded', showError(el('p.error', { role: 'alert' }), problem));
     return false;
   }
 }

@@ -1,6 +1,6 @@
 /** A list in a dialog that is read page by page. Each line has a title, details and buttons. */
 
-import { el, say } from './elements.js';
+import { el, say, showError } from './elements.js';
 
 /** @typedef {[label: string, act: () => unknown]} Action */
 /** @typedef {{title: string, details?: (string | false)[], actions: (Action | false)[]}} Line */
@@ -80,7 +80,7 @@ export class Lines {
     try {
       await work();
     } catch (problem) {
-      say(this.error, problem instanceof Error ? problem.message : String(problem));
+      showError(this.error, problem);
       this.error.scrollIntoView({ block: 'nearest' });
     }
   }

@@ -1,7 +1,7 @@
 /** What is said below the list of a folder: how far it was read, that it is empty, or why it cannot be shown. */
 
 import { query } from './api.js';
-import { el } from './elements.js';
+import { el, showError } from './elements.js';
 import { counted, encoded, number, parent } from './format.js';
 import { MAX_SORTED_NAMES } from './listing.js';
 import { session } from './session.js';
@@ -40,7 +40,7 @@ export function describeLimit({ tooLong }) {
  */
 export function explainAbsence({ error, whole, items, search, prefix, isMissing }, folder) {
   if (error?.kind === 'denied' && folder.mayWrite) return [el('p.empty', {}, 'Your key may store files here, but not see them. Drop them anywhere on this page.')];
-  if (error) return [el('div.empty', { role: 'alert' }, el('p', {}, error.message), el('button', { type: 'button', onclick: () => folder.read(search) }, 'Try again'))];
+  if (error) return [el('div.empty', { role: 'alert' }, showError(el('p'), error), el('button', { type: 'button', onclick: () => folder.read(search) }, 'Try again'))];
   if (!whole || items.length) return [];
   if (search) {
     return [el('p.empty', {}, `No name below ${prefix || 'here'} matches “${search}”. `, prefix && el('a', { href: `#/files/${query({ search })}` }, 'Search all files'))];

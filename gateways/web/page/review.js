@@ -4,7 +4,7 @@ import { ask as request } from './api.js';
 import { actionButton } from './button.js';
 import { confirmAndSend } from './confirm.js';
 import { ask } from './dialog.js';
-import { el } from './elements.js';
+import { el, showError } from './elements.js';
 import { session } from './session.js';
 
 /** @typedef {{name: string, maker: ?string, link: ?{name: string}}} Key */
@@ -15,7 +15,7 @@ export function review() {
   const list = el('ul.lines', {});
   const error = el('p.error', { role: 'alert' });
   /** @param {Error} problem */
-  const fail = (problem) => { error.textContent = problem.message; };
+  const fail = (problem) => showError(error, problem);
   /**
    * @param {string} what
    * @param {(question: {title: string, button: string}) => unknown} end

@@ -4,7 +4,7 @@
  */
 
 import { ask } from './api.js';
-import { coded, copyable, el } from './elements.js';
+import { coded, copyable, el, showError } from './elements.js';
 import { leaveForProvider, takeSignIn } from './provider.js';
 import { keepSession, session } from './session.js';
 
@@ -19,7 +19,7 @@ export function show(main, path) {
   const step = path.startsWith('?') ? finish(door, new URLSearchParams(path)) : leaveForProvider(path === 'command-line' ? { target: 'command_line' } : {}, next);
   step.catch((problem) => door.replaceChildren(
     el('h2', {}, session.signed_in ? 'This sign-in has failed' : 'You are not signed in'),
-    el('p.error', { role: 'alert' }, coded(problem.message)),
+    showError(el('p.error', { role: 'alert' }), problem),
     el('div', {}, el('a.button', { href: '#/files/' }, 'Back'))));
 }
 
