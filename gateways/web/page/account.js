@@ -1,6 +1,7 @@
 /** The user's password, and the login sessions, invitations, S3 keys and passwords for programs that the user can end. */
 
 import { ask as request } from './api.js';
+import { NOUNS } from './credentials.js';
 import { ask, open } from './dialog.js';
 import { coded, copyable, el, showError } from './elements.js';
 import { moment } from './format.js';
@@ -8,9 +9,7 @@ import { currentPassword, newPassword } from './password.js';
 import { review } from './review.js';
 import { session } from './session.js';
 
-const NOUNS = { session: 'session', invitation: 'invitation', s3: 'S3 key', smb: 'SMB password', webdav: 'WebDAV password', pair: 'pair key' };
-
-/** @typedef {{id: string, name: string, kind: keyof typeof NOUNS, device: string, created: string, until: ?string, is_current: boolean}} Child */
+/** @typedef {import('./credentials.js').Child} Child */
 
 /** @param {HTMLElement} main */
 export function show(main) {

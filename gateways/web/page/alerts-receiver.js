@@ -2,7 +2,7 @@
 
 import { ask as request } from './api.js';
 import { ask, field } from './dialog.js';
-import { el } from './elements.js';
+import { el, makeInput } from './elements.js';
 
 /** @typedef {{name: string, kind: string, host: string, problem: ?string}} Receiver */
 
@@ -86,12 +86,4 @@ function receiverFields(stored) {
       field('User', user, 'Only if the server needs a login.'), field('Password', password, 'Or, without a user, an access token of ntfy.')],
     value: () => ({ kind: kind.value, url: url.value, user: user.value.trim(), password: password.value, ...readAddresses() }),
   };
-}
-
-/**
- * @param {object} attributes
- * @returns {HTMLInputElement}
- */
-function makeInput(attributes) {
-  return el('input', { autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false', ...attributes });
 }

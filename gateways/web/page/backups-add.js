@@ -2,7 +2,7 @@
 
 import { ask } from './api.js';
 import { ask as askUser, awaitUnlessLeft, field } from './dialog.js';
-import { copyable, el } from './elements.js';
+import { copyable, el, makeInput } from './elements.js';
 
 /**
  * @typedef {{id: number, name: string, address: string}} Machine
@@ -53,11 +53,6 @@ export async function addJob(added) {
     schedule.element,
   ];
   const { dialog } = askUser({ title: 'Add a backup', content, button: 'Continue', act });
-}
-
-/** @param {object} [attributes] */
-function makeInput(attributes) {
-  return el('input', { autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false', ...attributes });
 }
 
 /**
@@ -127,7 +122,7 @@ function confirmKey(name, { key, keeps, warning }, add) {
     el('p', {}, 'Without this key, nothing can be restored once the machines are lost. It is shown only now. Keep it away from them, for example in a password manager.'),
     copyable(key, 'Key of the backup'),
     el('p', {}, el('button', { type: 'button', onclick: () => saveKey(name, key) }, 'Download the key')),
-    el('p.soft', {}, `Whoever has the key and the backup has all files and secrets of the cluster. The job keeps these backups: ${keeps}. The first one begins at once.`),
+    el('p.soft', {}, `The key and the backup together give access to all files and secrets of the cluster. The job keeps these backups: ${keeps}. The first one begins at once.`),
     el('label.check', {}, el('input', { type: 'checkbox', required: true }), 'I have saved the key'),
   ];
   askUser({ title: `Save the key of “${name}”`, content, button: 'Start backing up', act: add });

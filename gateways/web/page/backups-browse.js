@@ -4,7 +4,7 @@ import { ask, query, ROOT } from './api.js';
 import { actionButton } from './button.js';
 import { showPath } from './crumbs.js';
 import { ask as askUser, awaitUnlessLeft, field, open } from './dialog.js';
-import { el, icon, say } from './elements.js';
+import { el, icon, makeInput, say } from './elements.js';
 import { bytes, counted, last, moment, second } from './format.js';
 
 /**
@@ -187,7 +187,7 @@ function describeListing(listing, shown) {
  * @param {() => void} begun
  */
 function confirmPutBack(path, begun) {
-  const to = el('input', { required: true, value: path.name, autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false' });
+  const to = makeInput({ required: true, value: path.name });
   const content = [
     el('p', {}, 'Only missing files are stored. Nothing is replaced or deleted.'),
     field('Put back as', to, 'To get the former state of files that have changed, or of a database, give a new name.'),

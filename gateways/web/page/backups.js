@@ -5,7 +5,7 @@ import { addJob } from './backups-add.js';
 import { browseJob } from './backups-browse.js';
 import { actionButton } from './button.js';
 import { ask as askUser } from './dialog.js';
-import { coded, el } from './elements.js';
+import { coded, drawProgress, el } from './elements.js';
 import { bytes, counted, moment, span } from './format.js';
 import { LiveSection } from './live.js';
 import { session } from './session.js';
@@ -107,7 +107,7 @@ function drawJob(job, refresh) {
     el('div.heading', {}, el('h3', {}, name), el(`span.state.${colour}`, {}, words)),
     el('p', {}, details ? `${job.machine} writes to ${details.target}` : job.details_problem ?? `Its machine, ${job.machine}, has not answered.`),
     el('p', {}, describeLast(job)),
-    job.running ? drawProgress('Backing up', job.running) : el('p', {}, describeNext(job)),
+    job.running ? drawWork('Backing up', job.running) : el('p', {}, describeNext(job)),
     details && el('p.soft', {}, `Runs ${describeSchedule(job.every_ms, details.time)}, and keeps ${details.keeps}.`),
     job.problem && el('p.error', {}, job.failed_ms ? `Failed on ${moment(job.failed_ms)}: ` : 'Warning: ', coded(job.problem)),
     el('div.buttons', {},
@@ -145,10 +145,8 @@ function describeSchedule(everyMs, time) {
  * @param {string} doing
  * @param {Progress} progress
  */
-function drawProgress(doing, { done_bytes: done, total_bytes: total }) {
-  const bar = el('progress', { 'aria-label': doing });
-  if (total) Object.assign(bar, { max: total, value: done });
-  return el('div', {}, el('p', {}, total ? `${doing}: ${bytes(done)} of ${bytes(total)}` : `${doing} …`), bar);
+function drawWork(doing, { done_bytes: done, total_bytes: total }) {
+  return el('div', {}, el('p', {}, total ? `${doing}: ${bytes(done)} of ${bytes(total)}` : `${doing} …`), drawProgress(doing, done, total));
 }
 
 /**
@@ -158,7 +156,7 @@ function drawProgress(doing, { done_bytes: done, total_bytes: total }) {
  * @param {HTMLElement} stop
  */
 function drawActivity(activity, doing, title, stop) {
-  if (activity.ended_ms === null) return el('div', {}, drawProgress(doing, activity), el('div.buttons', {}, stop));
+  if (activity.ended_ms === null) return el('div', {}, drawWork(doing, activity), el('div.buttons', {}, stop));
   return el('div', {},
     el(activity.has_failed ? 'p.error' : 'p', {}, `${title}, ${moment(activity.ended_ms)}: ${activity.summary}`),
     activity.details.length > 0 && el('details', {},

@@ -52,6 +52,26 @@ export function showError(element, problem) {
   return fill(element, [], {}, coded(problem?.marked ?? problem?.message ?? problem ?? ''));
 }
 
+/**
+ * A field for a name, a path or an address, which the browser neither completes nor corrects.
+ * @param {object} [attributes]
+ * @returns {HTMLInputElement}
+ */
+export function makeInput(attributes) {
+  return el('input', { autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false', ...attributes });
+}
+
+/**
+ * A progress bar.
+ * @param {string} label
+ * @param {number} done
+ * @param {number} total with 0, the bar shows only that work is going on
+ * @returns {HTMLProgressElement}
+ */
+export function drawProgress(label, done, total) {
+  return el('progress', { 'aria-label': label, ...(total > 0 && { max: total, value: done }) });
+}
+
 const ICONS = {
   folder: 'M3 6.5h6l2 2.5h10v10H3z',
   file: 'M6 3h8l4 4v14H6zM14 3v4h4',

@@ -1,6 +1,7 @@
 /** The sessions, invitations and passwords for programs of one person or key, each of which can be ended. */
 
 import { ask as request } from './api.js';
+import { NOUNS } from './credentials.js';
 import { ask, open } from './dialog.js';
 import { el } from './elements.js';
 import { moment } from './format.js';
@@ -11,9 +12,7 @@ import { drawTable } from './table.js';
 /** The answer has the sessions of everybody, so it is read rarely. In ms. */
 const EVERY_MS = 10_000;
 
-const NOUNS = { session: 'session', invitation: 'invitation', s3: 'S3 key', smb: 'SMB password', webdav: 'WebDAV password', pair: 'pair key' };
-
-/** @typedef {{id: string, name: string, kind: keyof typeof NOUNS, device: string, created: string, until: ?string, is_current: boolean}} Child */
+/** @typedef {import('./credentials.js').Child} Child */
 
 /**
  * @param {import('./keys-table.js').Key} key

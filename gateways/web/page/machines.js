@@ -1,6 +1,6 @@
 /** The screen "Machines": each machine with its disks, and how far files have moved. Administrators see it, and the token changes it. */
 
-import { el } from './elements.js';
+import { drawProgress, el } from './elements.js';
 import { bytes, span } from './format.js';
 import { addMachine } from './join.js';
 import { LiveSection } from './live.js';
@@ -136,13 +136,4 @@ function drawDrain({ drain }) {
   if (drain.left_bytes === null) return el('p', {}, 'It counts what has to move.');
   if (drain.left_bytes === 0) return el('p', {}, 'It waits for one of its disks, which may have more files.');
   return el('p', {}, `${bytes(drain.left_bytes)} have yet to move to the other machines.`);
-}
-
-/**
- * @param {string} label
- * @param {number} done
- * @param {number} total
- */
-function drawProgress(label, done, total) {
-  return el('progress', { 'aria-label': label, max: Math.max(total, 1), value: done });
 }

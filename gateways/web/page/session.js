@@ -134,7 +134,7 @@ function form(done) {
     session.has_root_user && el('p', {}, 'Sign in with ', el('code', {}, 'MINIO_ROOT_USER'), ' and ', el('code', {}, 'MINIO_ROOT_PASSWORD'), '.'),
     el('p.soft', { id: 'key-help' }, session.takes_passwords
       ? 'A key needs no name. For a first or a forgotten password, whoever runs this cluster sends you an invitation'
-      : 'Personal passwords need https. Whoever runs this cluster can make you a key',
+      : 'Personal passwords need https. An administrator can make you a key',
       '. If that is you, the token works too: ', el('code', {}, 'gossamer token'), ' prints it.'));
 }
 

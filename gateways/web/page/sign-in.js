@@ -39,7 +39,7 @@ async function finish(door, answer) {
   // Anybody can make a link with an error, so its text is shown only during a sign-in.
   if (!begun) throw new Error('This browser has not begun this sign-in. Sign in again.');
   if (answer.has('error')) {
-    const hint = answer.get('error') === 'invalid_request' ? '. Whoever runs it should check that the client may use PKCE, and has the redirect URL from `gossamer provider show`.' : '';
+    const hint = answer.get('error') === 'invalid_request' ? '. Its administrator should check that the client may use PKCE, and has the redirect URL from `gossamer provider show`.' : '';
     throw new Error(`The provider refuses: ${answer.get('error_description') ?? answer.get('error')}${hint}`);
   }
   const finished = await ask('PUT', '/api/sign-in', { ticket: begun.ticket, state: answer.get('state') ?? '', code: answer.get('code') ?? '' });

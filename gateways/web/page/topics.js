@@ -87,7 +87,7 @@ export function show(main) {
       } catch (failed) {
         if (mine.signal.aborted) return;
         if (failed.kind === 'denied') {
-          say(state, granted.length ? `You may not follow ${wanted}. Choose one of your topics.` : 'You may not follow any topics yet. Whoever runs this cluster can allow that under People.');
+          say(state, granted.length ? `You may not follow ${wanted}. Choose one of your topics.` : 'You may not follow any topics yet. An administrator can allow that under People.');
           return;
         }
         if (failed.status && !failed.passes) {

@@ -70,7 +70,7 @@ def finds(page):
     visit(page, "files/photos/trip/?search=dot.png")
     page.get_by_role("link", name="Search all files").click()
     row(page, "photos/dot.png").wait_for()
-    # Whoever leaves while typing stays away.
+    # Leaving while typing cancels the search.
     page.get_by_label("Search in this folder and below").fill("dot")
     visit(page, "keys")
     page.wait_for_timeout(400)
@@ -111,7 +111,7 @@ def changes(page):
     with page.expect_download() as download:
         act(page, ODD, "Download")
     assert download.value.path().read_bytes() == b"odd"
-    # Whoever presses a button with the keyboard can press it again.
+    # A button that was pressed with the keyboard keeps the focus.
     every = page.get_by_label("Select all")
     for selected in (True, False):
         every.press("Space")

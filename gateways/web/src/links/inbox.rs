@@ -102,7 +102,7 @@ impl<'a> Inbox<'a> {
 
     fn show(&self, call: &Call) -> Response<Body> {
         let markup = format!(
-            r#"<p>Whoever gave you this link gets the files. You cannot see or take back what was sent.</p>
+            r#"<p>The files go to the person who gave you this link. You cannot see or take back what was sent.</p>
 <noscript><p class="problem">Sending files needs JavaScript.</p></noscript>
 <label class="drop"><input type="file" multiple><b>Choose photos or files</b><small>In all, this link takes up to {}.</small></label>
 <div class="total" hidden><p role="status"></p><progress aria-label="All files"></progress><button hidden>Try again</button></div>
