@@ -11,7 +11,7 @@ import { MOST_ROWS } from './rows.js';
 /** @typedef {import('./order.js').Order} Order */
 /** @typedef {import('./api.js').Problem} Problem */
 
-/** The first page is small, so that it is there at once. */
+/** The first page is small, so that it is there at once. Not so at the top, where the machine goes through all buckets for it anyway. */
 const FIRST_PAGE_NAMES = 200;
 const PAGE_NAMES = 1000;
 
@@ -82,7 +82,7 @@ export class Listing {
     try {
       while (!this.whole && this.read.length < enough) {
         const isFirst = this.next === undefined;
-        const page = await this.page(this.next, isFirst ? FIRST_PAGE_NAMES : PAGE_NAMES);
+        const page = await this.page(this.next, isFirst && (this.prefix || this.search) ? FIRST_PAGE_NAMES : PAGE_NAMES);
         this.read.push(...page.items);
         this.next = page.next;
         this.isMissing = page.isMissing;
