@@ -125,7 +125,7 @@ async fn set_text(common: &Common, setting: TextSetting, value: &str, yes: bool)
             .filter(|name| keys.iter().all(|key| key.name != *name))
         {
             show::tell!(
-                "There is no key {name} yet. Whoever makes one of that name gets such a relay; see `gossamer key ls`"
+                "There is no key {name} yet. Anyone who makes one of that name gets such a relay; see `gossamer key ls`"
             );
         }
     }

@@ -100,7 +100,7 @@ pub(super) async fn run(common: &Common, invite: Invite) -> Result<(), Failure> 
     link.warning.iter().for_each(|warning| tell!("{warning}"));
     if invite.reset {
         tell!(
-            "Whoever uses the link gets all rights of {name}, replaces the password, and ends the sessions"
+            "Anyone who uses the link gets all rights of {name}, replaces the password, and ends the sessions"
         );
     } else if let Some((scope, _)) = grants.first()
         && invite.groups.is_empty()

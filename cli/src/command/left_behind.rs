@@ -99,7 +99,7 @@ impl Report {
             );
         }
         self.add(
-            "Whoever had the token or a disk may know these secrets. Replace them:",
+            "Anyone who had the token or a disk may know these secrets. Replace them:",
             secrets(client).await?,
         );
         self.add("These work through S3 without any key:", list_effects(client).await?);

@@ -1,4 +1,4 @@
-//! Finds folders whose content does not survive a restart. Whoever names a path in the web UI cannot see that it is one.
+//! Finds folders whose content does not survive a restart. Anyone who names a path in the web UI cannot see that it is one.
 
 use std::path::Path;
 

@@ -28,7 +28,7 @@ use tokio::time::{sleep, timeout};
 use super::Hosts;
 use crate::{Error, Event, Events, credentials, notify, place};
 
-/// The fewest characters of a secret. Whoever can connect to a host can try secrets.
+/// The fewest characters of a secret. Anyone who can connect to a host can try secrets.
 const MIN_CHARS: usize = 32;
 /// The answer of a host without data. Hosts of other releases compare these words, so they never change.
 const NO_DATA: &str = "no data yet";

@@ -65,7 +65,7 @@ impl MachineRemoval {
         let mut lines = vec![format!("{name} can join again only with an empty data folder")];
         if self.has_token {
             lines.push(format!(
-                "the cluster replaces its token, because {name} knows it. Whoever is signed in with the token is signed out, and \
+                "the cluster replaces its token, because {name} knows it. Anyone who is signed in with the token is signed out, and \
                  programs that use it need the new one, which `gossamer token` prints on any other machine"
             ));
         }

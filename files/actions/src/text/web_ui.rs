@@ -32,7 +32,11 @@ const COMMANDS: &[Translation] = &[
     ("run `gossamer disk list` there", "see its disks under Machines"),
     ("`gossamer disk add *` tries it again", "“Try again” under Machines uses it again"),
     ("`gossamer disk remove --lost *` there", "give it up under Machines"),
+    // Alerts
+    ("smtps:// with --to", "smtps:// for mail"),
+    ("give the user with --user, which asks for the password", "fill in User and Password"),
     // Storage
+    ("write off for none", "leave the field empty for none"),
     ("discard it with `gossamer purge`", "purge it under Storage"),
     ("remove files and `gossamer purge`", "remove files and purge them under Storage"),
     ("raise it with `gossamer quota set`", "raise it under Storage"),

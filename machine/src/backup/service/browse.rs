@@ -40,7 +40,7 @@ pub(super) struct OpenBackups {
     shutdown: CancellationToken,
 }
 
-/// Dropping it stops the opening. Whoever has the contents can go on reading them.
+/// Dropping it stops the opening. Anyone who has the contents can go on reading them.
 struct Slot {
     job: [u8; ID_BYTES],
     backup: BackupId,

@@ -7,7 +7,7 @@
 //! - `threads`: limits the calls to targets; `error`: why a request fails
 //!
 //! # What it does not guarantee
-//! - Any check of rights. Whoever reaches the node's port has the token, and the web gateway decides what administrators may do.
+//! - Any check of rights. Anyone who reaches the node's port has the token, and the web gateway decides what administrators may do.
 
 mod activity;
 mod add;
