@@ -33,7 +33,6 @@ use crate::locks::{Lock, Question, WHOLE_FILE};
 use crate::names::change::New;
 use crate::names::hard_links::Linker;
 use crate::names::intent;
-use crate::names::spelling::Subject;
 use crate::node::NodeId;
 use crate::state::FileSystem;
 
