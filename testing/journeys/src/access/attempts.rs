@@ -44,11 +44,10 @@ pub(super) struct Inspection<'a> {
 }
 
 impl<'a> Inspection<'a> {
-    /// Takes all visitors, or only those of one holder.
-    pub(super) fn plan(office: &'a Office, holder: Option<&str>) -> Self {
+    pub(super) fn plan(office: &'a Office, is_chosen: impl Fn(&Visitor) -> bool) -> Self {
         let visits = (1..)
             .zip(&office.visitors)
-            .filter(|(_, visitor)| holder.is_none_or(|who| visitor.who == who))
+            .filter(|(_, visitor)| is_chosen(visitor))
             .map(|(number, visitor)| Visit { visitor, device: Device { number, page: office.machine.page } });
         let serial = office.inspections.replace(office.inspections.get() + 1);
         Inspection {

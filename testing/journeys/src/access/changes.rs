@@ -15,7 +15,9 @@ use gossamer_world::random::Kernel;
 use serde_json::{Value, json};
 
 use super::credential::Credential;
-use super::office::{CAMERA, FILES, FOLDERS, GROUPS, NEIGHBOUR, Office, PEOPLE, TOPIC_SCOPE, USER, connect};
+use super::office::{
+    CAMERA, FILES, FOLDERS, GROUPS, NEIGHBOUR, Office, PEOPLE, Showing, TOPIC_SCOPE, USER, connect,
+};
 use super::receiver::Receiver;
 use super::visitor::Interface;
 use crate::dice::{Dice, HOME};
@@ -222,23 +224,26 @@ fn make_link(office: &mut Office, maker: Option<usize>, scope: &str, kind: LinkK
     let path = link.path();
     let key = link.key(&machine.token)?;
     let (_, secret) = path.trim_end_matches('/').rsplit_once('.').context("the link has no secret")?;
-    let credential = Credential::of_secret(&link.key_name, secret).with_key(&key);
-    let interface = match kind {
-        LinkKind::Reading => {
-            connect(machine, key)?;
-            Interface::Link { path, cookie: None }
-        }
+    let mut credential = Credential::of_secret(&link.key_name, secret).with_key(&key);
+    if link.is_guarded() {
+        // Its secret is no key, so no row explains a success at another door.
+        credential = credential.with_row(Road::Unspecified, "");
+    } else {
+        connect(machine, key)?;
+    }
+    let cookie = match kind {
         LinkKind::WithPassword => {
-            let device = office.take_device();
-            let cookie = office.machine.waiter.wait(device.unlock(&path, LINK_PASSWORD))?;
-            // Without the password, the holder of the address is a stranger, for whom the link's row is not.
+            // Without the password, the holder of the address is a stranger, whom no row explains.
             office.add_visitor("", Interface::Link { path: path.clone(), cookie: None });
-            office.add_visitor(&link.key_name, Interface::Link { path, cookie });
-            // No row explains a success of its secret at another door, either.
-            return office.add_credential(&credential.with_row(Road::Unspecified, ""), &[]);
+            let device = office.take_device();
+            office.machine.waiter.wait(device.unlock(&path, LINK_PASSWORD))?
         }
+        LinkKind::Reading | LinkKind::Upload => None,
+    };
+    let interface = match kind {
         LinkKind::Upload => Interface::UploadLink { path, folder: scope.to_owned() },
+        LinkKind::Reading | LinkKind::WithPassword => Interface::Link { path, cookie },
     };
     office.add_visitor(&link.key_name, interface);
-    office.add_credential(&credential, &[])
+    office.add_credential(&credential, &[], Showing::Everywhere)
 }

@@ -17,14 +17,14 @@ const PLACES: [&str; 5] = [EVERYTHING, HOME, DOCS, FOLDERS[1], FILES[0]];
 /// For how long the manual lets a gateway go on as before a change.
 const GRACE: Duration = Duration::from_secs(2);
 /// Time between two inspections of one change.
-const PAUSE: Duration = Duration::from_millis(500);
+const PAUSE: Duration = Duration::from_millis(250);
 
-/// Checks all visitors, or only those of one key. Returns the roads whose rows were needed to explain a success.
-pub(super) fn check(office: &Office, holder: Option<&str>) -> Result<BTreeSet<Road>> {
+/// Checks the chosen visitors. Returns the roads whose rows were needed to explain a success.
+pub(super) fn check(office: &Office, is_chosen: impl Fn(&Visitor) -> bool) -> Result<BTreeSet<Road>> {
     let changed_at = Instant::now();
     let reports =
         PLACES.iter().map(|place| Ok((*place, office.report(place)?))).collect::<Result<Vec<_>>>()?;
-    let inspection = Inspection::plan(office, holder);
+    let inspection = Inspection::plan(office, is_chosen);
     let mut is_late = false;
     loop {
         let attempts = inspection.try_everything()?;
@@ -37,10 +37,7 @@ pub(super) fn check(office: &Office, holder: Option<&str>) -> Result<BTreeSet<Ro
         match compared {
             Ok(()) => return Ok(find_needed(&attempts, &reports)),
             Err(error) if is_late => return Err(error),
-            Err(error) => {
-                eprintln!("RETRY {:.150}", error.to_string());
-                std::thread::sleep(PAUSE)
-            }
+            Err(_) => std::thread::sleep(PAUSE),
         }
         // The first inspection is never the last: a name may still be on its way to a hook or a subscriber.
         is_late = changed_at.elapsed() > GRACE;
@@ -68,12 +65,11 @@ fn check_successes(attempts: &[Attempt<'_>], place: &str, rows: &[&AccessRow]) -
             [attempt.name.as_str()].into_iter().chain(attempt.linked).find(|name| contains(place, name));
         let Some(name) = reached else { continue };
         let has_ability = |row: &AccessRow| row.may().any(|may| may == ability);
-        let is_credential_listed = visitor.credential.as_ref().is_none_or(|(road, id)| {
-            rows.iter().any(|row| row.road() == *road && row.source == *id && has_ability(row))
-        });
+        let is_credential_listed = visitor.credential.is_none()
+            || rows.iter().any(|row| is_credential_of(row, visitor) && has_ability(row));
         let explains = |row: &&AccessRow| {
             let needs_credential =
-                is_granted(row) || matches!(row.road(), Road::UserPolicy | Road::GuardedLink);
+                is_granted(row) || matches!(row.road(), Road::UserPolicy | Road::Link | Road::GuardedLink);
             is_for(row, visitor)
                 && has_ability(row)
                 && contains(&row.place, name)
@@ -86,6 +82,12 @@ fn check_successes(attempts: &[Attempt<'_>], place: &str, rows: &[&AccessRow]) -
     Ok(())
 }
 
+/// Whether a row is that of the credential which a visitor shows.
+pub(super) fn is_credential_of(row: &AccessRow, visitor: &Visitor) -> bool {
+    let is_same = |(road, id): &(Road, String)| row.road() == *road && row.source == *id;
+    row.who == visitor.who && visitor.credential.as_ref().is_some_and(is_same)
+}
+
 /// Whether a row gives a key rights now.
 fn is_granted(row: &AccessRow) -> bool {
     matches!(row.road(), Road::Grant | Road::Membership | Road::MappedMembership | Road::Administrator)
@@ -94,7 +96,7 @@ fn is_granted(row: &AccessRow) -> bool {
 
 /// Returns the visitors that can do anything at all.
 pub(super) fn list_successful(office: &Office) -> Result<Vec<&Visitor>> {
-    let attempts = Inspection::plan(office, None).try_everything()?;
+    let attempts = Inspection::plan(office, |_| true).try_everything()?;
     let has_success =
         |visitor: &&Visitor| attempts.iter().any(|it| it.has_succeeded && std::ptr::eq(it.visitor, *visitor));
     Ok(office.visitors.iter().filter(has_success).collect())
@@ -125,7 +127,7 @@ fn check_credentials(attempts: &[Attempt<'_>], rows: &[&AccessRow]) -> Result<()
             None => true,
             // It has to be accepted first.
             Some((Road::Invitation, _)) => false,
-            Some((road, id)) => rows.iter().any(|row| row.road() == *road && row.source == *id),
+            Some(_) => rows.iter().any(|row| is_credential_of(row, visitor)),
         };
         let has_grant = rows.iter().any(|row| {
             (is_granted(row) || (row.road() == Road::Link && !row.is_uncertain))

@@ -4,18 +4,23 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
-use gossamer_client::Token;
+use gossamer_client::topics::Brokers;
+use gossamer_client::{Client, Kind, Token};
 use gossamer_in_process::Machine;
 use gossamer_proto::v1::Road;
 use gossamer_s3_client::{self as s3, Credentials, Endpoint, Store};
 use hyper::Method;
 use serde_json::json;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::device::{Device, Proof};
 use super::visitor::Interface;
 
 /// The errors with which S3 says that it does not know the sender. Others are about rights.
 const S3_STRANGER_ERRORS: [&str; 2] = ["InvalidAccessKeyId", "SignatureDoesNotMatch"];
+/// MQTT's CONNECT without an id or a login, and the CONNACK that accepts it.
+const CONNECT: &[u8] = b"\x10\x0c\0\x04MQTT\x04\x02\0\x3c\0\0";
+const ACCEPTED: [u8; 4] = [0x20, 2, 0, 0];
 
 /// A way to show a credential.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -84,7 +89,11 @@ impl Credential {
         match (door, &self.key) {
             (Door::Library | Door::Topics | Door::KeyForm, None) => Ok(None),
             (Door::Library, Some(key)) => Ok(Some(Interface::Library(machine.connect(key.clone())?))),
-            (Door::Topics, Some(key)) => Ok(Some(Interface::connect_topics(machine.connect(key.clone())?))),
+            (Door::Topics, Some(key)) => {
+                let client = machine.connect(key.clone())?;
+                let is_known = waiter.wait(is_known_to_broker(&client))?;
+                Ok(is_known.then(|| Interface::connect_topics(client)))
+            }
             (Door::KeyForm, Some(key)) => {
                 Ok(waiter.wait(device.sign_in(&json!({ "key": key.to_string() })))?.map(Interface::Browser))
             }
@@ -135,6 +144,22 @@ impl Credential {
 
 pub(super) fn connect_s3(machine: &Machine, key: Option<Credentials>) -> Result<Store> {
     machine.waiter.wait(Store::new(s3::Config::new(Endpoint::parse(&machine.s3_url)?.0, key)))
+}
+
+/// A broker refuses a key by closing the connection, after which the library's client would try again until its timeout.
+async fn is_known_to_broker(client: &Client) -> Result<bool> {
+    let mut stream = match Brokers::new(client.clone()).connect().await {
+        Err(error) if error.kind() == Kind::Refused => return Ok(false),
+        connected => connected?,
+    };
+    let mut answer = [0; ACCEPTED.len()];
+    let exchange = async {
+        stream.write_all(CONNECT).await?;
+        stream.flush().await?;
+        stream.read_exact(&mut answer).await
+    };
+    let has_answer = exchange.await.is_ok();
+    Ok(has_answer && answer == ACCEPTED)
 }
 
 fn enter_s3(machine: &Machine, key: Credentials) -> Result<Option<Interface>> {

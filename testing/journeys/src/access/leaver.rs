@@ -16,7 +16,7 @@ use gossamer_proto::v1::{self, GroupStep, Road};
 use gossamer_world::random::Kernel;
 
 use super::changes::{Change, LinkKind};
-use super::office::{CAMERA, DOCS, GROUPS, Office, PEOPLE};
+use super::office::{CAMERA, DOCS, GROUPS, Office, PEOPLE, Showing};
 use super::visitor::{Interface, Visitor};
 use super::{compare, remedies};
 use crate::dice::HOME;
@@ -55,7 +55,7 @@ pub(crate) fn take_leaver_journey() -> Result<()> {
     end_own_secret(&mut office, LEAVER);
     Change::Link { maker: Some(0), scope: DOCS, kind: LinkKind::Reading }.apply(&mut office)?;
     wait_for_successes(&office, CREDENTIALS)?;
-    compare::check(&office, None)?;
+    compare::check(&office, |_| true)?;
 
     provider.state().accounts.clear();
     wait_for_successes(&office, 0)?;
@@ -72,7 +72,7 @@ pub(crate) fn take_leaver_journey() -> Result<()> {
 
     waiter.wait(Administrators(&client).add(PEOPLE[1]))?;
     end_own_secret(&mut office, PEOPLE[1]);
-    compare::check(&office, None)?;
+    compare::check(&office, |_| true)?;
     for road in [Road::Administrator, Road::ProviderClaim] {
         let rows = office.report(HOME)?;
         let remedy = rows.iter().find(|row| row.road() == road).and_then(Remedy::of);
@@ -80,7 +80,7 @@ pub(crate) fn take_leaver_journey() -> Result<()> {
     }
     let rows = office.report(HOME)?;
     ensure!(rows.iter().all(|row| !PEOPLE.contains(&row.who.as_str())), "{rows:#?}");
-    compare::check(&office, None).map(drop)
+    compare::check(&office, |_| true).map(drop)
 }
 
 fn sign_in(office: &mut Office, provider: &MockProvider, invitation: String) -> Result<()> {
@@ -97,7 +97,7 @@ fn sign_in(office: &mut Office, provider: &MockProvider, invitation: String) -> 
     let finish =
         v1::FinishSignIn { code, nonce: random.clone(), verifier: random, device: String::new(), invitation };
     let session: Token = machine.waiter.wait(Provider(&machine.client).finish_sign_in(finish))?.parse()?;
-    let client = office.add_session(&session)?;
+    let client = office.add_session(&session, Showing::Everywhere)?;
     office.people[0] = (session, client);
     Ok(())
 }

@@ -27,17 +27,18 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use anyhow::{Context, Result, ensure};
-use gossamer_actions::access::Remedy;
+use gossamer_actions::access::{Remedy, is_credential};
 use gossamer_proto::rights::EVERYTHING;
 use gossamer_proto::v1::{AccessRow, Road};
 
 use self::changes::Change;
 pub(crate) use self::leaver::take_leaver_journey;
 use self::office::{DOCS, Office, TOPIC_SCOPE};
+use self::visitor::{Interface, Visitor};
 use crate::dice::{Dice, HOME};
 
 /// Number of changes between two comparisons.
-const CHANGES_PER_ROUND: usize = 8;
+const CHANGES_PER_ROUND: usize = 11;
 
 /// Whether some visitor takes this road. A new road has to be given a visitor, or a reason.
 fn is_visited(road: Road) -> bool {
@@ -84,7 +85,7 @@ fn take_journey(seed: u64, trace: &mut Vec<String>, needed: &mut BTreeSet<Road>)
             trace.push(format!("{change:?}"));
             Change::apply(change, &mut office)?;
         }
-        needed.extend(compare::check(&office, None)?);
+        needed.extend(compare::check(&office, |_| true)?);
     }
     // Hard links are roads only into a part of the bucket, and topics only into everything.
     for place in [DOCS, HOME, EVERYTHING] {
@@ -97,11 +98,23 @@ fn take_journey(seed: u64, trace: &mut Vec<String>, needed: &mut BTreeSet<Road>)
                     == (row.road, &row.who, &row.place, &row.source)
             };
             ensure!(!office.report(place)?.iter().any(is_same), "the row stays: {row:?}");
-            let holder = Some(row.who.as_str()).filter(|who| office.visitors.iter().any(|it| it.who == *who));
-            needed.extend(compare::check(&office, holder)?);
+            let has_visitors = office.visitors.iter().any(|visitor| is_concerned(visitor, &row));
+            needed.extend(compare::check(&office, |visitor| !has_visitors || is_concerned(visitor, &row))?);
         }
     }
-    compare::check(&office, None).map(drop)
+    compare::check(&office, |_| true).map(drop)
+}
+
+/// Whether the command of a row is meant for this visitor. A password ends with its key, and only S3 is open to everybody.
+fn is_concerned(visitor: &Visitor, row: &AccessRow) -> bool {
+    if is_credential(row.road()) && row.road() != Road::Password {
+        return compare::is_credential_of(row, visitor);
+    }
+    if row.who.is_empty() {
+        // The library shows that the rows of keys hold where a policy denies S3.
+        return matches!(visitor.interface, Interface::S3(_) | Interface::Library(_));
+    }
+    visitor.who == row.who
 }
 
 /// The rows of a place, but those by which the journey itself works. They are sorted by nothing that is drawn outside the seed.

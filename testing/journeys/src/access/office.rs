@@ -42,8 +42,18 @@ pub(super) const USER: &str = "scanner";
 /// The key with which the journey changes the settings of S3.
 pub(super) const ADMIN: &str = "admin";
 const LOBBY: &str = "lobby/";
+/// The doors that have to know the token.
+const TOKEN_DOORS: [Door; 3] = [Door::Library, Door::Topics, Door::KeyForm];
 /// Devices from this number on show credentials at doors. Those below it belong to the visitors.
 const FIRST_TRYING_DEVICE: u16 = 1000;
+
+/// At which doors a credential is shown.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Showing {
+    Everywhere,
+    /// Another of its kind is shown everywhere.
+    WherePromised,
+}
 
 pub(super) struct Office {
     /// Every credential that was ever issued, at each door that knows it.
@@ -80,9 +90,14 @@ impl Office {
         office.call_s3(&Request::new(Method::PUT, HOME.trim_end_matches('/'), ""))?;
         FILES.iter().try_for_each(|name| office.put(name, name))?;
         let token = Credential::of_key(&office.machine.token).with_row(Road::Token, "");
-        office.add_credential(&Credential { id: "token".to_owned(), ..token }, &[Door::KeyForm])?;
+        office.add_credential(
+            &Credential { id: "token".to_owned(), ..token },
+            &TOKEN_DOORS,
+            Showing::Everywhere,
+        )?;
         office.add_visitor("", Interface::S3(connect_s3(&office.machine, None)?));
-        PEOPLE.iter().try_for_each(|name| office.add_person(name))?;
+        office.add_person(PEOPLE[0], Showing::Everywhere)?;
+        office.add_person(PEOPLE[1], Showing::WherePromised)?;
         office.add_programs()?;
         for group in GROUPS {
             office.machine.waiter.wait(Groups(&office.machine.client).change(GroupStep::Add, group, &[]))?;
@@ -127,15 +142,21 @@ impl Office {
         self.visitors.push(Visitor { who: who.to_owned(), credential: None, door: None, interface });
     }
 
-    /// Shows a credential at every door, and adds a visitor for each that knows it. Those that are `promised` have to.
-    pub(super) fn add_credential(&mut self, credential: &Credential, promised: &[Door]) -> Result<()> {
+    /// Shows a credential at doors, and adds a visitor for each that knows it. Those that are `promised` have to.
+    pub(super) fn add_credential(
+        &mut self,
+        credential: &Credential,
+        promised: &[Door],
+        showing: Showing,
+    ) -> Result<()> {
         let Credential { who, row, .. } = credential;
         let device = self.take_device();
-        for door in Door::ALL {
+        let doors = match showing {
+            Showing::Everywhere => &Door::ALL[..],
+            Showing::WherePromised => promised,
+        };
+        for &door in doors {
             let entered = credential.enter(door, &self.machine, device)?;
-            if entered.is_some() {
-                eprint!("{door:?} ");
-            }
             ensure!(entered.is_some() || !promised.contains(&door), "{door:?} refuses {who:?} with {row:?}");
             self.visitors.extend(entered.map(|interface| Visitor {
                 who: who.clone(),
@@ -144,54 +165,61 @@ impl Office {
                 interface,
             }));
         }
-        eprintln!("DOORS {who} {row:?}");
         Ok(())
     }
 
     /// Adds the visitors of a login session. Returns its client.
-    pub(super) fn add_session(&mut self, session: &Token) -> Result<Client> {
+    pub(super) fn add_session(&mut self, session: &Token, showing: Showing) -> Result<Client> {
         let client = connect(&self.machine, session.clone())?;
         let credential = Credential::of_key(session).with_row(Road::Session, &id_of(session).to_string());
-        self.add_credential(&credential, &[Door::KeyForm])?;
+        self.add_credential(&credential, &[Door::KeyForm], showing)?;
         Ok(client)
     }
 
     /// Adds a key that has an id, and its visitors. Returns its client.
-    fn add_key(&mut self, maker: &Client, name: &str, rights: (&str, Rights)) -> Result<Client> {
+    fn add_key(
+        &mut self,
+        maker: &Client,
+        name: &str,
+        rights: (&str, Rights),
+        showing: Showing,
+    ) -> Result<Client> {
         let (credential, client) = add_login(&self.machine, maker, name, rights)?;
-        self.add_credential(&credential, &[Door::KeyForm, Door::S3, Door::Sts])?;
+        self.add_credential(&credential, &[Door::Library, Door::Topics, Door::S3], showing)?;
         Ok(client)
     }
 
     /// Gives a person one credential of each kind.
-    fn add_person(&mut self, name: &str) -> Result<()> {
+    fn add_person(&mut self, name: &str, showing: Showing) -> Result<()> {
         let owner = self.machine.client.clone();
         let waiter = self.machine.waiter.clone();
         let token = self.machine.token.clone();
-        let client = self.add_key(&owner, name, (LOBBY, Rights::READ))?;
+        let client = self.add_key(&owner, name, (LOBBY, Rights::READ), showing)?;
 
         let accepted = token.for_client(name, &Kernel)?;
         waiter.wait(owner.invite(&accepted, &[]))?;
         let password = format!("the-password-of-{name}");
         let hash = PasswordHash::new(&password, &Kernel)?;
         let session = waiter.wait(owner.accept_invitation(&accepted, hash, ""))?;
-        self.add_session(&session)?;
+        self.add_session(&session, showing)?;
         let credential = Credential::of_secret(name, &password).with_row(Road::Password, "");
-        self.add_credential(&credential, &[Door::PasswordForm])?;
+        self.add_credential(&credential, &[Door::PasswordForm], showing)?;
 
         let open = token.for_client(name, &Kernel)?;
         waiter.wait(owner.invite(&open, &[]))?;
-        self.add_credential(
-            &Credential::of_key(&open).with_row(Road::Invitation, &id_of(&open).to_string()),
-            &[],
-        )?;
+        let credential = Credential::of_key(&open).with_row(Road::Invitation, &id_of(&open).to_string());
+        self.add_credential(&credential, &[Door::Library], showing)?;
 
         let secret = make_secret(&format!("{name}-for-s3"));
         let for_s3 = token.of_secret(name, &secret)?;
         waiter.wait(client.add_s3_key(&for_s3, &secret, ""))?;
         connect(&self.machine, for_s3.clone())?;
         let credential = Credential::of_secret(name, &secret).with_key(&for_s3);
-        self.add_credential(&credential.with_row(Road::S3Key, &id_of(&for_s3).to_string()), &[Door::S3])?;
+        self.add_credential(
+            &credential.with_row(Road::S3Key, &id_of(&for_s3).to_string()),
+            &[Door::S3],
+            showing,
+        )?;
 
         for (protocol, road, door) in [
             (Protocol::Smb, Road::SmbPassword, Door::Library),
@@ -204,7 +232,7 @@ impl Office {
             let credential = Credential::of_secret(name, &made.password).with_row(road, &made.id.to_string());
             // Samba's mounts and paired folders use the library with this key. That of WebDAV never leaves the gateway.
             let key = (door == Door::Library).then_some(made.key);
-            self.add_credential(&Credential { key, ..credential }, &[door])?;
+            self.add_credential(&Credential { key, ..credential }, &[door], showing)?;
         }
         self.people.push((session, client));
         Ok(())
@@ -213,12 +241,12 @@ impl Office {
     fn add_programs(&mut self) -> Result<()> {
         let owner = self.machine.client.clone();
         let waiter = self.machine.waiter.clone();
-        self.add_key(&owner, NEIGHBOUR, (LOBBY, Rights::READ))?;
+        self.add_key(&owner, NEIGHBOUR, (LOBBY, Rights::READ), Showing::WherePromised)?;
 
         // It keeps its grant, but has only what its maker gets later.
         let maker = self.people[0].1.clone();
         waiter.wait(owner.grant_key(PEOPLE[0], &[(HOME.to_owned(), Rights::OWN)], &[]))?;
-        self.add_key(&maker, CAMERA, (HOME, Rights::READ | Rights::WRITE))?;
+        self.add_key(&maker, CAMERA, (HOME, Rights::READ | Rights::WRITE), Showing::Everywhere)?;
         waiter.wait(owner.grant_key(PEOPLE[0], &[], &[HOME.to_owned()]))?;
 
         let secret = make_secret(USER);
@@ -228,7 +256,7 @@ impl Office {
         let key = self.machine.token.of_secret(&name, &secret)?;
         let credential =
             Credential { id: USER.to_owned(), ..Credential::of_secret(&name, &secret).with_key(&key) };
-        self.add_credential(&credential, &[Door::S3, Door::Sts])?;
+        self.add_credential(&credential, &[Door::S3, Door::Sts], Showing::Everywhere)?;
 
         let id = "further-key";
         let further = AccessKey {
@@ -239,7 +267,7 @@ impl Office {
         };
         self.change_users(UserChange::AddAccessKey(further))?;
         let credential = Credential::of_secret(&name, &make_secret(id)).with_row(Road::AccessKey, id);
-        self.add_credential(&credential, &[Door::S3])
+        self.add_credential(&credential, &[Door::S3], Showing::Everywhere)
     }
 }
 
