@@ -8,6 +8,7 @@ pub(crate) mod new_token;
 mod passwords;
 mod provider;
 mod revoked;
+mod roads;
 mod spelling;
 mod tokens;
 mod wrong_token;
