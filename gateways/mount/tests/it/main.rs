@@ -6,7 +6,7 @@
 //! - [`script`]: compares the two, and shrinks a failure; [`kept`]: steps that show a former fault
 //! - [`room`]: mounts that run into a quota
 //! - [`requests`]: what calls ask of the cluster; [`costs`]: the bytes and log entries of changes to large files
-//! - [`copies`]: `copy_file_range`
+//! - [`copies`]: copies within a mount
 //!
 //! # What it does not guarantee
 //! - Anything about the kernel and its caches, concurrent calls, exclusive mounts, `fcntl` locks, times, or a cluster that fails.
