@@ -72,10 +72,15 @@ export function unreachable(base) {
  * @param {string} method
  * @param {string} path
  * @param {unknown} [body]
- * @param {{base?: string, ticket?: string, signal?: AbortSignal, timeout?: number}} [options]
+ * @param {{base?: string, ticket?: string, signal?: AbortSignal, timeout?: number, isDryRun?: boolean}} [options]
  */
-export async function ask(method, path, body, { base = '', ticket, signal, timeout = ANSWER_MS } = {}) {
+export async function ask(method, path, body, { base = '', ticket, signal, timeout = ANSWER_MS, isDryRun = false } = {}) {
   const headers = usualHeaders(base);
+  if (isDryRun) {
+    // The cluster's name may have moved to a machine of 0.4.0, which would make the change. It refuses one without the usual header.
+    delete headers['X-Gossamer'];
+    headers['X-Gossamer-Dry-Run'] = '1';
+  }
   if (body !== undefined) headers['Content-Type'] = 'application/json';
   if (ticket) headers['X-Gossamer-Ticket'] = ticket;
   const limit = AbortSignal.timeout(timeout);

@@ -23,7 +23,7 @@ export async function confirmAndSend({ title, button, method, path, body = {}, t
   let isRepeated = false;
   for (;;) {
     /** @type {Consequences} */
-    const shown = await ask(method, path, { ...body, dry_run: true }, { timeout });
+    const shown = await ask(method, path, { ...body, dry_run: true }, { timeout, isDryRun: true });
     const request = { ...body, shown, confirmed: shown.question !== null, ignores_counts: isRepeated };
     const send = () => readOutcome(ask(method, path, request, { timeout }));
     const isHarmless = !shown.lines.length && shown.question === null;

@@ -25,8 +25,10 @@ use tokio::sync::watch;
 
 use crate::refusal::Refusal;
 
-/// The page sets this header on each request. A browser sends a preflight request before it lets another page set it.
+/// The page sets this header on its requests. A browser sends a preflight request before it lets another page set it.
 const OWN_HEADER: &str = "x-gossamer";
+/// A dry run has this header instead, so that 0.4.0 refuses it. That release ignores `dry_run`, and would make the change.
+const DRY_RUN_HEADER: &str = "x-gossamer-dry-run";
 /// All headers that the page sets in requests to other machines. Browsers do not send a request with any other header.
 const ALLOWED_HEADERS: &str =
     "content-type, if-none-match, x-gossamer, x-gossamer-modified, x-gossamer-operation, x-gossamer-ticket";
@@ -98,7 +100,8 @@ impl Guard {
 
     /// Refuses a change that another page may have caused.
     pub(crate) fn check_change(parts: &Parts) -> Result<(), Refusal> {
-        if is_same_origin(&parts.headers) && parts.headers.contains_key(OWN_HEADER) {
+        let is_marked = parts.headers.contains_key(OWN_HEADER) || parts.headers.contains_key(DRY_RUN_HEADER);
+        if is_same_origin(&parts.headers) && is_marked {
             return Ok(());
         }
         Err(Refusal::denied(

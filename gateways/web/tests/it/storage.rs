@@ -87,6 +87,18 @@ async fn a_confirmation_holds_only_for_the_consequences_that_were_shown() {
     assert_eq!(agree(&ask().await, false).await, 204);
 }
 
+/// Release 0.4.0 refuses such a request. With the usual header, it would make the change.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dry_run_is_accepted_with_a_header_of_its_own() {
+    let cluster = Cluster::start().await;
+    let owner = fill(&cluster).await;
+    let headers = [("x-gossamer", ""), ("x-gossamer-dry-run", "1")];
+    let body = json!({ "bucket": "cam", "keep": "2d", "dry_run": true });
+    let answer = owner.send_with("PUT", "/api/storage/keep", &headers, body.to_string()).await;
+    assert_eq!(answer.status, 200);
+    assert!(answer.json()["lines"].is_array());
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_quota_without_room_and_a_purge_need_a_confirmation() {
     let cluster = Cluster::start().await;
