@@ -9,6 +9,7 @@ use anyhow::Result;
 use bytes::Bytes;
 use futures_util::future::{join_all, try_join_all};
 use gossamer_client::{Client, Kind, Listing, PutOptions};
+use gossamer_in_process::Machine;
 use gossamer_proto::v1::Ability;
 
 use super::device::Device;
@@ -45,7 +46,7 @@ pub(super) struct Inspection<'a> {
 
 impl<'a> Inspection<'a> {
     pub(super) fn plan(office: &'a Office, is_chosen: impl Fn(&Visitor) -> bool) -> Self {
-        let visits = (1..)
+        let visits = (office.first_device..)
             .zip(&office.visitors)
             .filter(|(_, visitor)| is_chosen(visitor))
             .map(|(number, visitor)| Visit { visitor, device: Device { number, page: office.machine.page } });
@@ -60,7 +61,7 @@ impl<'a> Inspection<'a> {
     pub(super) fn try_everything(&self) -> Result<Vec<Attempt<'a>>> {
         let machine = &self.office.machine;
         let contents = machine.waiter.wait(read_contents(&machine.client))?;
-        let mut attempts = machine.waiter.wait(self.try_requests(&contents))?;
+        let mut attempts = self.try_requests(&contents)?;
         for visit in &self.visits {
             if let Interface::Backup(disks) = &visit.visitor.interface {
                 let has_succeeded = disks.try_backup(machine)?;
@@ -69,24 +70,33 @@ impl<'a> Inspection<'a> {
                 );
             }
         }
+        for Visit { visitor, .. } in &self.visits {
+            let is_success = |it: &Attempt<'_>| it.has_succeeded && std::ptr::eq(it.visitor, *visitor);
+            visitor.was_successful.set(attempts.iter().any(is_success));
+        }
         Ok(attempts)
     }
 
-    async fn try_requests(&self, contents: &Contents) -> Result<Vec<Attempt<'a>>> {
-        let owner = &self.office.machine.client;
-        let listen = || join_all(self.visits.iter().map(|visit| Box::pin(visit.visitor.interface.listen())));
-        let told_before = listen().await;
-        self.prepare_folders().await?;
+    fn try_requests(&self, contents: &Contents) -> Result<Vec<Attempt<'a>>> {
+        let Machine { waiter, client: owner, .. } = &self.office.machine;
+        let told_before = waiter.wait(self.listen())?;
+        waiter.wait(self.prepare_folders())?;
         let requests = self.visits.iter().map(|visit| Box::pin(visit.make_requests(contents)));
-        let mut attempts: Vec<Attempt<'a>> = try_join_all(requests).await?.into_iter().flatten().collect();
-        let names = list_names(owner).await?;
+        let mut attempts: Vec<Attempt<'a>> =
+            waiter.wait(try_join_all(requests))?.into_iter().flatten().collect();
+        let names = waiter.wait(list_names(owner))?;
         attempts.extend(self.visits.iter().flat_map(|visit| visit.judge_changes(&names)));
-        for (visit, (before, after)) in self.visits.iter().zip(told_before.into_iter().zip(listen().await)) {
+        let told_after = waiter.wait(self.listen())?;
+        for (visit, (before, after)) in self.visits.iter().zip(told_before.into_iter().zip(told_after)) {
             let Some((before, after)) = before.zip(after) else { continue };
             let is_told = |name| before.contains(name) || after.contains(name);
             attempts.extend(self.news.iter().map(|name| visit.describe(Ability::List, name, is_told(name))));
         }
         Ok(attempts)
+    }
+
+    async fn listen(&self) -> Result<Vec<Option<BTreeSet<String>>>> {
+        Ok(join_all(self.visits.iter().map(|visit| Box::pin(visit.visitor.interface.listen()))).await)
     }
 
     /// Undoes what these visitors have done before, and writes the news.

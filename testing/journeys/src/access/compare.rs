@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
+use futures_util::future::try_join_all;
 use gossamer_actions::access::is_credential;
 use gossamer_proto::rights::{EVERYTHING, contains};
 use gossamer_proto::v1::{Ability, AccessRow, Road};
@@ -22,8 +23,9 @@ const PAUSE: Duration = Duration::from_millis(250);
 /// Checks the chosen visitors. Returns the roads whose rows were needed to explain a success.
 pub(super) fn check(office: &Office, is_chosen: impl Fn(&Visitor) -> bool) -> Result<BTreeSet<Road>> {
     let changed_at = Instant::now();
-    let reports =
-        PLACES.iter().map(|place| Ok((*place, office.report(place)?))).collect::<Result<Vec<_>>>()?;
+    let reports = office.machine.waiter.wait(try_join_all(
+        PLACES.map(async |place| anyhow::Ok((place, office.ask_for_report(place).await?))),
+    ))?;
     let inspection = Inspection::plan(office, is_chosen);
     let mut is_late = false;
     loop {
@@ -96,10 +98,8 @@ fn is_granted(row: &AccessRow) -> bool {
 
 /// Returns the visitors that can do anything at all.
 pub(super) fn list_successful(office: &Office) -> Result<Vec<&Visitor>> {
-    let attempts = Inspection::plan(office, |_| true).try_everything()?;
-    let has_success =
-        |visitor: &&Visitor| attempts.iter().any(|it| it.has_succeeded && std::ptr::eq(it.visitor, *visitor));
-    Ok(office.visitors.iter().filter(has_success).collect())
+    Inspection::plan(office, |_| true).try_everything()?;
+    Ok(office.visitors.iter().filter(|visitor| visitor.was_successful.get()).collect())
 }
 
 /// Whether a row lets this visitor in.

@@ -68,6 +68,8 @@ pub(crate) fn take_leaver_journey() -> Result<()> {
     sign_in(&mut office, &provider, String::new())?;
     ensure!(count_successes(&office)? == 0, "something works before the review");
     waiter.wait(Provider(&office.people[0].1).resume(LEAVER))?;
+    // Her WebDAV password has counted as a wrong one, which holds its device back for a minute.
+    office.replace_devices();
     wait_for_successes(&office, CREDENTIALS)?;
 
     waiter.wait(Administrators(&client).add(PEOPLE[1]))?;

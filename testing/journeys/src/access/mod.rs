@@ -89,7 +89,8 @@ fn take_journey(seed: u64, trace: &mut Vec<String>, needed: &mut BTreeSet<Road>)
     }
     // Hard links are roads only into a part of the bucket, and topics only into everything.
     for place in [DOCS, HOME, EVERYTHING] {
-        while let Some(row) = dice.pick(list_closable(&office, place)?) {
+        let mut rows = list_closable(&office, place)?;
+        while let Some(row) = dice.pick(rows) {
             let remedy = Remedy::of(&row).context("no remedy")?;
             trace.push(remedy.to_string());
             remedies::apply(remedy, &mut office)?;
@@ -97,12 +98,23 @@ fn take_journey(seed: u64, trace: &mut Vec<String>, needed: &mut BTreeSet<Road>)
                 (other.road, &other.who, &other.place, &other.source)
                     == (row.road, &row.who, &row.place, &row.source)
             };
-            ensure!(!office.report(place)?.iter().any(is_same), "the row stays: {row:?}");
-            let has_visitors = office.visitors.iter().any(|visitor| is_concerned(visitor, &row));
-            needed.extend(compare::check(&office, |visitor| !has_visitors || is_concerned(visitor, &row))?);
+            rows = list_closable(&office, place)?;
+            ensure!(!rows.iter().any(is_same), "the row stays: {row:?}");
+            needed.extend(check_remedy(&office, &row)?);
         }
     }
     compare::check(&office, |_| true).map(drop)
+}
+
+/// Checks the visitors whose access the command of a row may have changed. The last check of a journey takes all.
+fn check_remedy(office: &Office, row: &AccessRow) -> Result<BTreeSet<Road>> {
+    // A group has no visitors of its own.
+    let has_visitors = office.visitors.iter().any(|visitor| is_concerned(visitor, row));
+    // The removal of a policy also lifts its `Deny`.
+    let can_open = row.road() == Road::BucketPolicy;
+    compare::check(office, |visitor| {
+        (can_open || visitor.was_successful.get()) && (!has_visitors || is_concerned(visitor, row))
+    })
 }
 
 /// Whether the command of a row is meant for this visitor. A password ends with its key, and only S3 is open to everybody.

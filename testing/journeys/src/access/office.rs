@@ -64,6 +64,8 @@ pub(super) struct Office {
     pub(super) people: Vec<(Token, Client)>,
     /// How many there have been.
     pub(super) inspections: Cell<u32>,
+    /// The number of the first visitor's device.
+    pub(super) first_device: u16,
     admin: Store,
     next_device: u16,
     /// It is dropped last.
@@ -83,6 +85,7 @@ impl Office {
             private_files: BTreeSet::new(),
             people: Vec::new(),
             inspections: Cell::default(),
+            first_device: 1,
             admin,
             next_device: FIRST_TRYING_DEVICE,
             machine,
@@ -106,7 +109,11 @@ impl Office {
     }
 
     pub(super) fn report(&self, place: &str) -> Result<Vec<AccessRow>> {
-        Ok(self.machine.waiter.wait(Report::make(&self.machine.client, place, None, Length::Full))?.rows)
+        self.machine.waiter.wait(self.ask_for_report(place))
+    }
+
+    pub(super) async fn ask_for_report(&self, place: &str) -> Result<Vec<AccessRow>> {
+        Ok(Box::pin(Report::make(&self.machine.client, place, None, Length::Full)).await?.rows)
     }
 
     pub(super) fn put(&self, name: &str, content: &str) -> Result<()> {
@@ -131,6 +138,11 @@ impl Office {
         self.machine.waiter.wait(Users(&self.machine.client).change("change a user".to_owned(), change))
     }
 
+    /// Gives each visitor another device, which no limit on wrong passwords holds back.
+    pub(super) fn replace_devices(&mut self) {
+        self.first_device += self.visitors.len() as u16;
+    }
+
     /// Returns a device that nobody has used yet.
     pub(super) fn take_device(&mut self) -> Device {
         self.next_device += 1;
@@ -139,7 +151,13 @@ impl Office {
 
     /// Adds a visitor that shows no credential.
     pub(super) fn add_visitor(&mut self, who: &str, interface: Interface) {
-        self.visitors.push(Visitor { who: who.to_owned(), credential: None, door: None, interface });
+        self.visitors.push(Visitor {
+            who: who.to_owned(),
+            credential: None,
+            door: None,
+            interface,
+            was_successful: Cell::default(),
+        });
     }
 
     /// Shows a credential at doors, and adds a visitor for each that knows it. Those that are `promised` have to.
@@ -163,6 +181,7 @@ impl Office {
                 credential: row.clone(),
                 door: Some(door),
                 interface,
+                was_successful: Cell::default(),
             }));
         }
         Ok(())

@@ -1,5 +1,6 @@
 //! A credential at an interface. Its attempts ignore refusals: the caller looks at what has happened.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
@@ -33,6 +34,8 @@ pub(super) struct Visitor {
     /// `None` if it has shown no credential.
     pub(super) door: Option<Door>,
     pub(super) interface: Interface,
+    /// Whether it achieved anything in its last visit.
+    pub(super) was_successful: Cell<bool>,
 }
 
 pub(super) enum Interface {
