@@ -2,6 +2,7 @@
 
 use std::path::Path;
 use std::process::Command;
+use std::time::Duration;
 
 use gossamer_proto::input::address::QUEUE_PORT;
 use gossamer_testbed::{HostFolder, Need, Turn, lab, lacks, turn};
@@ -13,6 +14,7 @@ use crate::program::{CommandResult, PROGRAM};
 
 /// The beginning of the name of the temporary folder that holds all files of a lab.
 pub(super) const FOLDER_PREFIX: &str = "gossamer-lab-";
+const SCRIPT_TIMEOUT: Duration = Duration::from_secs(400);
 
 /// Hosts h1, h2, … on a LAN of their own.
 pub(super) type Lab = Hosts<Lan>;
@@ -50,6 +52,12 @@ impl Lab {
     #[track_caller]
     pub(super) fn call(&self, args: &[&str]) -> String {
         self.network.lab.call(args).unwrap()
+    }
+
+    /// Runs a script that is a whole test, and so needs more time than one command.
+    #[track_caller]
+    pub(super) fn run_script(&self, host: &str, words: &[&str]) -> CommandResult {
+        self.network.lab.run_within(SCRIPT_TIMEOUT, host, words).unwrap()
     }
 
     /// What `ip -o address` prints on a host. [`Lab::run`] would start a dozen programs for it, which adds to measured times.

@@ -20,7 +20,7 @@ fn run(script: &str) {
     clients.up(&["h2", "h3"]);
     clients.wait_voters("h4", 3);
     let (token, script) = (format!("GOSSAMER_TOKEN={}", clients.token), path(script));
-    lab.run("h4", &["env", &token, "python3", "-B", &script]).ok();
+    lab.run_script("h4", &["env", &token, "python3", "-B", &script]).ok();
 }
 
 /// Two mounts and the command line see the same files.
@@ -87,7 +87,7 @@ fn run_refusals(filled: &str) {
         return;
     }
     let Some(lab) = Lab::start(1) else { return };
-    lab.run("h1", &["python3", "-B", &path("refusals.py"), filled]).ok();
+    lab.run_script("h1", &["python3", "-B", &path("refusals.py"), filled]).ok();
 }
 
 /// `df` shows a quota, and `mv` into an exclusive mount that runs into it loses no file.
@@ -132,5 +132,5 @@ fn run_samba(script: &str, part: &str) {
     }
     let Some(lab) = Lab::start(1) else { return };
     // Only Debian's own Python has impacket.
-    lab.run("h1", &["/usr/bin/python3", "-B", &path(script), part]).ok();
+    lab.run_script("h1", &["/usr/bin/python3", "-B", &path(script), part]).ok();
 }
