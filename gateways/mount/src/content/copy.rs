@@ -12,6 +12,7 @@ use gossamer_client::mount::{CHUNK_BYTES, File, Original, Staged};
 use rustix::io::{Errno, Result};
 
 use super::open::HandleId;
+use super::read::Prefetch;
 use super::reserve::{Change, Reserver};
 use super::write::Position;
 use crate::names::find::{Detail, Freshness};
@@ -64,7 +65,8 @@ pub(crate) async fn copy_range(fs: &Arc<FileSystem>, from: Cursor, to: Cursor, l
     }
     // A part of a chunk, or one with patches. After a refusal, the kernel would also read all that follows.
     let chunk_end = (wanted.start + 1).next_multiple_of(CHUNK_BYTES);
-    let data = Box::pin(fs.read(source, from.handle, wanted.start..wanted.end.min(chunk_end))).await?;
+    let part = wanted.start..wanted.end.min(chunk_end);
+    let data = Box::pin(fs.read_range(source, from.handle, part, Prefetch::Never)).await?;
     let written = data.len() as u64;
     if written > 0 {
         Box::pin(fs.write(to.handle, Position::At(to.offset), data)).await?;

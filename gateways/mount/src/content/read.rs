@@ -33,6 +33,13 @@ pub(super) struct ReadAhead {
     fetched: Option<Instant>,
 }
 
+/// Whether a read may fetch what follows its range.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Prefetch {
+    Allowed,
+    Never,
+}
+
 /// The layers of a range, from the bottom.
 struct Layers {
     range: Range<u64>,
@@ -45,6 +52,16 @@ struct Layers {
 
 impl FileSystem {
     pub(crate) async fn read(&self, id: NodeId, handle: HandleId, range: Range<u64>) -> Result<Bytes> {
+        self.read_range(id, handle, range, Prefetch::Allowed).await
+    }
+
+    pub(super) async fn read_range(
+        &self,
+        id: NodeId,
+        handle: HandleId,
+        range: Range<u64>,
+        prefetch: Prefetch,
+    ) -> Result<Bytes> {
         if self.state().fenced.contains(&handle) {
             return Err(Errno::IO);
         }
@@ -55,7 +72,9 @@ impl FileSystem {
             let (layers, version) =
                 self.with_node(id, |node| (self.layers(node, range.clone()), node.entry.version))?;
             let Some(layers) = layers else { return Ok(Bytes::new()) };
-            self.read_ahead(handle, &layers);
+            if prefetch == Prefetch::Allowed {
+                self.read_ahead(handle, &layers);
+            }
             match self.flatten(id, layers).await {
                 Err(Errno::STALE | Errno::NOENT) => {}
                 read => return read,
