@@ -45,6 +45,12 @@ AWAIT = """async (selectors) => {
     return [performance.now() / 1000, urls.length + 1, urls.filter((url) => url.includes('/api/')).length];
 }"""
 
+# Returns the seconds at which it began. The former screen is removed, so that its elements do not count.
+NAVIGATE = """(screen) => {
+    document.querySelector('main').replaceChildren();
+    location.hash = `#/${screen}`;
+    return performance.now() / 1000;
+}"""
 
 # The web UI asks less often after a minute without input. This spares the wait.
 SKIP_MINUTE = "() => { const { now } = Date; Date.now = () => now() + 60_000; }"
@@ -96,6 +102,15 @@ def measure_load(page: Page, screen: str) -> Load:
     return Load(seconds, requests, api_requests, read_processor_seconds() - before)
 
 
+def measure_click(page: Page, screen: str) -> float:
+    """Returns the seconds to the first visit of a screen from another one, in a tab with an empty cache."""
+    measure_load(page, "account" if screen == "alerts" else "alerts")
+    began: float = page.evaluate(NAVIGATE, screen)
+    ended: float = page.evaluate(AWAIT, SCREENS[screen])[0]
+    page.context.close()
+    return ended - began
+
+
 def measure_screen(browser: Browser, cookies: StorageState, screen: str) -> str:
     """Returns its row of the table."""
     loads = []
@@ -108,7 +123,8 @@ def measure_screen(browser: Browser, cookies: StorageState, screen: str) -> str:
             idle = f"{measure_idle_percent():.2f}"
         page.context.close()
     best = min(loads)
-    return f"| `#/{screen}` | {best.seconds:.2f} | {best.requests} | {best.api_requests} | {1000 * best.processor_seconds:.0f} | {idle} |"
+    click = min(measure_click(open_tab(browser, cookies), screen) for _ in range(ROUNDS))
+    return f"| `#/{screen}` | {click:.2f} | {best.seconds:.2f} | {best.requests} | {best.api_requests} | {1000 * best.processor_seconds:.0f} | {idle} |"
 
 
 def main() -> None:
@@ -117,12 +133,13 @@ def main() -> None:
         cookies = sign_in(browser)
         # After a start or many writes, the machine has work of its own to finish.
         time.sleep(2 * IDLE_SECONDS)
-        print("| screen | seconds | requests | to /api | processor time, ms | open and idle, % of a core |\n|---|--:|--:|--:|--:|--:|")
+        print("| screen | from another, s | in a new tab, s | requests | to /api | processor time, ms | open and idle, % of a core |")
+        print("|---|--:|--:|--:|--:|--:|--:|")
         for screen in SCREENS:
             print(measure_screen(browser, cookies, screen), flush=True)
         browser.close()
     if IDLE_SECONDS:
-        print(f"| without a browser | | | | | {measure_idle_percent():.2f} |")
+        print(f"| without a browser | | | | | | {measure_idle_percent():.2f} |")
 
 
 main()
