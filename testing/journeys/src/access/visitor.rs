@@ -27,7 +27,7 @@ const FILE_TOPICS: &str = "$files/";
 const BROKER_TIMEOUT: Duration = Duration::from_secs(20);
 
 pub(super) struct Visitor {
-    /// Who it is in rows; empty for the token and for strangers.
+    /// Its name in the rows of the report. It is empty for the token and for strangers.
     pub(super) who: String,
     /// The road and the id of its credential, unless that is the key's own.
     pub(super) credential: Option<(Road, String)>,
