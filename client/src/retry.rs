@@ -335,6 +335,11 @@ impl<'a> RetryBudget<'a> {
         if self.is_in_doubt() && !knows {
             return AskError::Unknown { doing: self.doing.clone(), last: failure.message };
         }
+        // No node has answered, and no change is in doubt.
+        if failure.code() == Code::Parked {
+            let failure = Failure::new(Code::Unavailable, failure.message);
+            return AskError::Failure { doing: self.doing.clone(), failure };
+        }
         AskError::Failure { doing: self.doing.clone(), failure }
     }
 
@@ -356,6 +361,19 @@ mod tests {
 
     use super::*;
     use crate::{Config, Silent};
+
+    /// A parked read means that the cluster is unavailable. A parked change may have been carried out.
+    #[tokio::test]
+    async fn parked() {
+        let client = Client::new(Config::new(World::real(), Vec::new())).unwrap();
+        for (uncertain, only_asks, expected) in
+            [(false, false, Kind::Unavailable), (true, true, Kind::Unavailable), (true, false, Kind::Unknown)]
+        {
+            let mut budget = client.budget(&Silent, "ask".to_owned());
+            (budget.uncertain, budget.only_asks) = (uncertain, only_asks);
+            assert_eq!(budget.failed(Failure::new(Code::Parked, "no answer")).kind(), expected);
+        }
+    }
 
     /// A command that was stopped for a while goes on, and does not give up at once. One that waits in vain does give up.
     #[tokio::test(start_paused = true)]
