@@ -149,7 +149,8 @@ impl Setup {
                 access_keys.restore(&cluster.client, &root.id).await?;
             }
             Some(root) => {
-                if self.duty == RootDuty::Await {
+                // The first question is asked outside `until`, which would hide that the cluster does not answer.
+                if self.duty == RootDuty::Await && !cluster.has_root_key().await? {
                     let has_root_key = || async { cluster.has_root_key().await.unwrap_or(false) };
                     until("the first host to store the root user", has_root_key).await?;
                 }
