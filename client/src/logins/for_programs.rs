@@ -6,7 +6,7 @@
 use std::fmt;
 
 use gossamer_proto::password::Protocol;
-use gossamer_proto::v1::{self, KeyLogins, ReadLogins, change_login::Change};
+use gossamer_proto::v1::{self, KeyLogins, LoginList, ReadLogins, change_login::Change, task};
 use gossamer_world::Random;
 
 use super::{ChildId, child, id_of};
@@ -29,6 +29,15 @@ pub struct ProgramPassword {
     pub password: String,
     /// May read and write what the person may.
     pub key: Token,
+}
+
+/// Passwords for one protocol, each list sorted by name.
+#[derive(Debug)]
+pub struct ProgramPasswords {
+    /// Those that let their holder in.
+    pub usable: Vec<ProgramPassword>,
+    /// Those whose holder is suspended.
+    pub suspended: Vec<ProgramPassword>,
 }
 
 /// What happens to a password that the person has for the same protocol.
@@ -91,7 +100,7 @@ impl Client {
         Ok(made)
     }
 
-    /// The passwords for a protocol of the key `name`, or with `""` of all keys, sorted by name. `token` is the token of the cluster, which
+    /// The usable passwords for a protocol of the key `name`, or with `""` of all keys, sorted by name. `token` is the token of the cluster, which
     /// this client has to use, too.
     pub async fn program_passwords(
         &self,
@@ -99,11 +108,26 @@ impl Client {
         protocol: Protocol,
         name: &str,
     ) -> Result<Vec<ProgramPassword>, AskError> {
+        Ok(self.read_program_passwords(token, protocol, name).await?.usable)
+    }
+
+    /// Like [`Client::program_passwords`], but also returns those of suspended people.
+    pub async fn read_program_passwords(
+        &self,
+        token: &Token,
+        protocol: Protocol,
+        name: &str,
+    ) -> Result<ProgramPasswords, AskError> {
         let read = ReadLogins { reveals_passwords: true, name: name.to_owned(), ..ReadLogins::default() };
-        let keys = self.read_logins("read the passwords for programs", read).await?;
-        let mut passwords: Vec<_> = keys.into_iter().filter_map(|key| find(key, protocol, token)).collect();
-        passwords.sort_unstable_by(|one, other| one.name.cmp(&other.name));
-        Ok(passwords)
+        let list: LoginList =
+            self.query("read the passwords for programs", task::Kind::ReadLogins(read)).await?;
+        let [usable, suspended] = [list.keys, list.suspended].map(|keys| {
+            let mut passwords: Vec<_> =
+                keys.into_iter().filter_map(|key| find(key, protocol, token)).collect();
+            passwords.sort_unstable_by(|one, other| one.name.cmp(&other.name));
+            passwords
+        });
+        Ok(ProgramPasswords { usable, suspended })
     }
 }
 

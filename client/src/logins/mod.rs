@@ -17,7 +17,7 @@ use gossamer_proto::login::DEVICE_BYTES;
 use gossamer_proto::rights::Rights;
 use gossamer_proto::v1::{self, ChildKind, Code, Failure, change_key, change_login::Change};
 
-pub use self::for_programs::{FormerPassword, PasswordRequest, ProgramPassword};
+pub use self::for_programs::{FormerPassword, PasswordRequest, ProgramPassword, ProgramPasswords};
 pub use self::link::{INVITATION_FRAGMENT, InvitationLink, locate_page};
 pub use self::list::{Child, Purpose};
 pub use self::password::{MIN_PASSWORD_CHARS, PasswordError, PasswordHash};

@@ -128,7 +128,7 @@ pub(super) fn logins(catalogue: &Catalogue, by: u64, read: &v1::ReadLogins) -> A
         let logins = Some(v1::Logins { password, children, ..Default::default() });
         v1::KeyLogins { name: key.record.name.clone(), logins, until_ms: key.record.until_ms }
     });
-    Answer::Done(outcome::Kind::Logins(v1::LoginList { keys: keys.collect() }))
+    Answer::Done(outcome::Kind::Logins(v1::LoginList { keys: keys.collect(), suspended: Vec::new() }))
 }
 
 /// Returns the passwords for programs with their secrets. Only members get them, who check them and act for their holders. An
@@ -137,17 +137,16 @@ fn passwords(clients: &ClientKeys, by: u64, name: &str) -> Answer {
     if by != MEMBER {
         return rights::refused(clients, by, &Missing::Token);
     }
-    let passwords = clients
-        .children()
-        .filter(|(key, child)| child.protocol().is_some() && BoundPeople(clients).admit(key, child));
-    let passwords = passwords.filter(|(key, _)| name.is_empty() || key.record.name == name);
-    let keys = passwords.map(|(key, child)| {
+    let passwords = clients.children().filter(|(_, child)| child.protocol().is_some());
+    let mut list = v1::LoginList::default();
+    for (key, child) in passwords.filter(|(key, _)| name.is_empty() || key.record.name == name) {
+        let part = if BoundPeople(clients).admit(key, child) { &mut list.keys } else { &mut list.suspended };
         let child =
             v1::ChildKey { secret: child.secret.clone(), salt: child.salt.clone(), ..child.redacted() };
         let logins = Some(v1::Logins { children: vec![child], ..Default::default() });
-        v1::KeyLogins { name: key.record.name.clone(), logins, until_ms: key.record.until_ms }
-    });
-    Answer::Done(outcome::Kind::Logins(v1::LoginList { keys: keys.collect() }))
+        part.push(v1::KeyLogins { name: key.record.name.clone(), logins, until_ms: key.record.until_ms });
+    }
+    Answer::Done(outcome::Kind::Logins(list))
 }
 
 /// Returns one page of keys. A key that does not own everything sees itself, its groups, the keys and links that it has made, the rights of

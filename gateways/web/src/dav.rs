@@ -127,7 +127,7 @@ impl Credentials {
 
 fn refuse(error: NotAdmitted) -> Refusal {
     let status = match error {
-        NotAdmitted::Wrong => StatusCode::UNAUTHORIZED,
+        NotAdmitted::Wrong | NotAdmitted::Suspended => StatusCode::UNAUTHORIZED,
         NotAdmitted::Limited(_) => StatusCode::TOO_MANY_REQUESTS,
         NotAdmitted::Ask(_) => StatusCode::SERVICE_UNAVAILABLE,
     };

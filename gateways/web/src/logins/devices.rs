@@ -2,6 +2,7 @@
 //!
 //! # Invariants
 //! - Guesses have the limits of a sign-in, but are counted apart: a phone that still tries an ended password keeps nobody off the page.
+//! - The right password of a suspended person is refused, but is no guess.
 //! - The cluster refuses the key of an ended password, even while this machine remembers it.
 
 use std::collections::BTreeMap;
@@ -25,6 +26,8 @@ pub(crate) enum NotAdmitted {
         "the name or the password is wrong. WebDAV requires a password from Connect in the web UI, or from `gossamer connect webdav`"
     )]
     Wrong,
+    #[error("this account is suspended: sign in to the web UI, and open Account")]
+    Suspended,
     #[error("too many wrong passwords were tried: try again in {0} s")]
     Limited(u64),
     #[error(transparent)]
@@ -58,17 +61,20 @@ impl Devices {
             return Ok(key);
         }
         let read_at = Instant::now();
-        let all = Box::pin(member.program_passwords(token, Protocol::WebDav, name)).await?;
+        let all = Box::pin(member.read_program_passwords(token, Protocol::WebDav, name)).await?;
         let mut state = self.state.lock();
         // Guesses that have arrived together are counted like guesses in a row.
         state.check_limits(&attempt)?;
-        let Some(key) = find_key(&all, name, password) else {
+        if find_key(&all.suspended, name, password).is_some() {
+            return Err(NotAdmitted::Suspended);
+        }
+        let Some(key) = find_key(&all.usable, name, password) else {
             tracing::info!(%from, "a wrong name or password for WebDAV");
             state.failures.note_failure(attempt, Instant::now());
             return Err(NotAdmitted::Wrong);
         };
         state.known.retain(|_, (at, _)| at.elapsed() < REMEMBERED_FOR);
-        state.known.insert(name.to_owned(), (read_at, all));
+        state.known.insert(name.to_owned(), (read_at, all.usable));
         state.failures.note_success(attempt);
         Ok(key)
     }

@@ -46,7 +46,7 @@ pub(super) struct Inspection<'a> {
 
 impl<'a> Inspection<'a> {
     pub(super) fn plan(office: &'a Office, is_chosen: impl Fn(&Visitor) -> bool) -> Self {
-        let visits = (office.first_device..)
+        let visits = (1_u16..)
             .zip(&office.visitors)
             .filter(|(_, visitor)| is_chosen(visitor))
             .map(|(number, visitor)| Visit { visitor, device: Device { number, page: office.machine.page } });

@@ -68,8 +68,7 @@ pub(crate) fn take_leaver_journey() -> Result<()> {
     sign_in(&mut office, &provider, String::new())?;
     ensure!(count_successes(&office)? == 0, "something works before the review");
     waiter.wait(Provider(&office.people[0].1).resume(LEAVER))?;
-    // Her WebDAV password has counted as a wrong one, which holds its device back for a minute.
-    office.replace_devices();
+    // Her WebDAV password has not counted as a wrong one, so the same device gets in.
     wait_for_successes(&office, CREDENTIALS)?;
 
     waiter.wait(Administrators(&client).add(PEOPLE[1]))?;

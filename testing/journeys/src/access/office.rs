@@ -64,8 +64,6 @@ pub(super) struct Office {
     pub(super) people: Vec<(Token, Client)>,
     /// How many there have been.
     pub(super) inspections: Cell<u32>,
-    /// The number of the first visitor's device.
-    pub(super) first_device: u16,
     admin: Store,
     next_device: u16,
     /// It is dropped last.
@@ -85,7 +83,6 @@ impl Office {
             private_files: BTreeSet::new(),
             people: Vec::new(),
             inspections: Cell::default(),
-            first_device: 1,
             admin,
             next_device: FIRST_TRYING_DEVICE,
             machine,
@@ -136,11 +133,6 @@ impl Office {
 
     pub(super) fn change_users(&self, change: UserChange) -> Result<()> {
         self.machine.waiter.wait(Users(&self.machine.client).change("change a user".to_owned(), change))
-    }
-
-    /// Gives each visitor another device, which no limit on wrong passwords holds back.
-    pub(super) fn replace_devices(&mut self) {
-        self.first_device += self.visitors.len() as u16;
     }
 
     /// Returns a device that nobody has used yet.
