@@ -1,9 +1,16 @@
 //! Finds a broker.
 
+use std::time::Duration;
+
+use gossamer_proto::v1::{ReadMany, task};
 use gossamer_world::Stream;
+use tokio::time::timeout;
 
 use super::TopicsError;
-use crate::{Client, Kind};
+use crate::{Client, Kind, Silent};
+
+/// How long the cluster may take to say why it refuses a client. It is short, because topics also work without a leader.
+const ADMISSION_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Finds the brokers of a cluster.
 pub struct Brokers {
@@ -36,5 +43,15 @@ impl Brokers {
             }
         }
         Err(TopicsError::Unavailable(why))
+    }
+
+    /// Fails if the cluster refuses this client everything, as it does with an invitation. A broker just closes such a connection.
+    pub(super) async fn check_admission(&self) -> Result<(), TopicsError> {
+        let mut budget = self.client.budget(&Silent, "use topics".to_owned());
+        let nothing = task::Kind::ReadMany(ReadMany::default());
+        match timeout(ADMISSION_TIMEOUT, self.client.ask(nothing, &mut budget)).await {
+            Ok(Err(error)) if error.kind() == Kind::Refused => Err(TopicsError::Denied(error)),
+            _ => Ok(()),
+        }
     }
 }

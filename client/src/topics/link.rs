@@ -45,7 +45,9 @@ impl Link {
         let answer = timeout(ANSWER_TIMEOUT, link.next()).await;
         let unavailable = |why: &str| TopicsError::Unavailable(why.to_owned());
         let answer = answer.map_err(|_| unavailable("the broker does not answer"))?;
-        let Some(Packet::ConnAck(ack)) = answer else { return Err(unavailable("it has no broker")) };
+        let Some(Packet::ConnAck(ack)) = answer else {
+            return Err(unavailable("it has no broker, or does not admit this key"));
+        };
         if ack.reason >= FIRST_FAILURE_CODE {
             let why = format!("the broker refuses this client, reason {:#x}", ack.reason);
             return Err(TopicsError::Unavailable(why));

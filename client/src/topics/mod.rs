@@ -275,7 +275,11 @@ impl Topics {
         let properties = Properties::default().with_number(Key::SessionExpiry, session_s);
         let client = self.name.clone();
         let connect = Connect { client, is_clean: !self.has_begun, properties, ..Connect::default() };
-        let (mut link, ack) = Link::open(stream, connect).await?;
+        let opened = Link::open(stream, connect).await;
+        if opened.is_err() && !self.has_begun {
+            Box::pin(self.brokers.check_admission()).await?;
+        }
+        let (mut link, ack) = opened?;
         if !self.filters.is_empty() {
             // Without a session, messages may be missing. With one, the answer tells whether the key still has its rights.
             if !ack.is_present {

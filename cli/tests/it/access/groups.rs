@@ -40,7 +40,10 @@ fn the_printed_commands_end_access() {
     run(&anna, "pub home/door open").ok();
 
     run(&token, "invite ben --group staff").fails(3, "there is no group @staff");
-    run(&token, "invite ben --group family --home").ok();
+    let printed = run(&token, "invite ben --group family --home --json").ok().json();
+    let (_, invitation) = printed[0]["url"].as_str().unwrap().split_once("#/invitation/").unwrap();
+    let invited = Clients::new(&hosts, invitation.to_owned());
+    run(&invited, "pub home/door open").fails(6, "this is an invitation");
     assert_eq!(run(&token, "group ls --json").ok().json()[0]["members"], json!(["anna", "ben"]));
     assert_eq!(list_rows(&token, "home/ben/")[0]["may"], json!(["list", "read", "write", "delete"]));
     token.put("h1", "home/cora/diary", 2, 100);
