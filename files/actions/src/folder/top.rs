@@ -68,9 +68,20 @@ pub(super) async fn make(client: &Client, bucket: &str) -> Result<Made, Error> {
 
 /// The buckets that have nothing in them, whichever interface has made them, with their slashes and in order. No listing of names has them.
 pub async fn list_empty(client: &Client) -> Result<Vec<String>, Error> {
+    list_empty_beside(client, &BTreeSet::new(), Some("")).await
+}
+
+/// Like [`list_empty`], for a caller that has begun to list the top and found the folders `listed`. `next` is the name after which its
+/// listing would go on, unless that is complete.
+pub async fn list_empty_beside(
+    client: &Client,
+    listed: &BTreeSet<&str>,
+    next: Option<&str>,
+) -> Result<Vec<String>, Error> {
     let mut buckets = list_all(client).await?;
-    if !buckets.is_empty() {
-        let filled = list_filled(client).await?;
+    buckets.retain(|bucket| !listed.contains(bucket.as_str()));
+    if let Some(after) = next.filter(|_| !buckets.is_empty()) {
+        let filled = list_filled(client, after).await?;
         buckets.retain(|bucket| !filled.contains(bucket));
     }
     let keep_if_empty = |bucket: String| async move {
@@ -102,9 +113,9 @@ async fn list_all(client: &Client) -> Result<Vec<String>, Error> {
     Ok(buckets.into_iter().map(|bucket| bucket.name).collect())
 }
 
-/// The buckets that a listing of names has. It saves a request for each of them.
-async fn list_filled(client: &Client) -> Result<BTreeSet<String>, Error> {
-    let mut list = Some(List { delimiter: "/".to_owned(), ..List::default() });
+/// The buckets that a listing of names has after this one. It saves a request for each of them.
+async fn list_filled(client: &Client, after: &str) -> Result<BTreeSet<String>, Error> {
+    let mut list = Some(List { after: after.to_owned(), delimiter: "/".to_owned(), ..List::default() });
     let mut buckets = BTreeSet::new();
     loop {
         let page = match client.next_page(&mut list).await {

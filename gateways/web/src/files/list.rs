@@ -103,7 +103,8 @@ pub(crate) async fn list(client: &Client, call: &Call) -> Result<Response<Body>,
     let response = match search {
         "" if prefix.is_empty() && after.is_empty() => {
             let mut first = page(client, prefix, after, limit).await?;
-            let empty = Box::pin(top::list_empty(client)).await?;
+            let listed = first.folders.iter().map(|folder| folder.name.as_str()).collect();
+            let empty = Box::pin(top::list_empty_beside(client, &listed, first.next.as_deref())).await?;
             first.folders.extend(empty.iter().map(|bucket| Folder::of(bucket, prefix)));
             first
         }

@@ -125,4 +125,13 @@ async fn an_empty_folder_at_the_top() {
     cluster.client.put_object(&settings, content, Default::default()).await.unwrap();
     assert_eq!(list_top(&owner).await, ["by-s3/"]);
     assert!(gossamer_actions::folder::exists(&cluster.client, "by-s3/").await.unwrap());
+
+    // A filled bucket beyond the first page does not count as empty.
+    for name in ["one/", "two/"] {
+        assert_eq!(post(&owner, "folders", json!({ "name": name })).await.status, 204, "{name}");
+    }
+    store(&owner, &["one/a", "two/a"]).await;
+    let first = owner.get("/api/files?limit=1").await.json();
+    let names: Vec<_> = first["folders"].as_array().unwrap().iter().map(|folder| &folder["name"]).collect();
+    assert_eq!(json!(names), json!(["one/", "by-s3/"]));
 }
