@@ -18,7 +18,8 @@ use crate::source::{Source, SourceError};
 
 /// Bytes that a cluster certainly seals in a second, even on spinning disks. Large files get more time for it.
 pub(crate) const SEALED_BYTES_PER_SECOND: u64 = 32 << 20;
-/// How often missing chunks are sent again before the client concludes that the cluster cannot keep them.
+/// How often missing chunks are sent again before the client concludes that the cluster cannot keep them. For a put, a round does not
+/// count if it has a chunk that was not missing before: a leader may ask for the chunks of a large file in many rounds.
 pub(crate) const MAX_RESEND_ROUNDS: u32 = 16;
 /// How often a refused commit is tried again with the current leader.
 const MAX_REFUSALS: u32 = 3;
@@ -66,11 +67,16 @@ impl Upload<'_> {
             tree: self.tree.clone(),
         };
         let (mut resends, mut refusals) = (0, 0);
+        // Only the file's own chunks are sent again, so their number bounds the rounds in which this grows.
+        let mut ever_missing = BTreeSet::new();
         loop {
             let why = match self.try_commit(&commit).await {
                 Ok(NodeAnswer { kind: outcome::Kind::Written(written), .. }) => return Ok(written),
                 Ok(NodeAnswer { kind: outcome::Kind::Missing(missing), .. }) => {
-                    resends += 1;
+                    let known = ever_missing.len();
+                    // `send_again` reports a malformed list.
+                    ever_missing.extend(Hash::list(&missing.hashes).unwrap_or_default());
+                    resends += u32::from(ever_missing.len() == known);
                     if resends > MAX_RESEND_ROUNDS {
                         return Err(PutError::Ask(
                             self.budget.exhausted("the cluster keeps losing what it is sent"),

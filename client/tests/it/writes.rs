@@ -193,6 +193,20 @@ async fn missing_at_commit() {
     assert!(matches!(error, PutError::Stream { .. }), "{error}");
 }
 
+/// A leader may ask for the chunks in any number of rounds. But a put gives up if the same chunks are missing again and again.
+#[tokio::test(flavor = "multi_thread")]
+async fn missing_in_rounds() {
+    let fake = Fake::start().await;
+    let client = fake.client();
+    fake.state().max_missing = Some(1);
+    fake.state().commit_faults.push_back(CommitFault::LostChunks);
+    let stored = client.put_bytes("a", content(20 * MIB), PutOptions::default()).await.unwrap();
+    assert_eq!(stored.sent_bytes, 2 * stored.size);
+    fake.state().commit_faults.extend([CommitFault::LostChunks; 20]);
+    let error = client.put_bytes("b", content(2 * MIB), PutOptions::default()).await.unwrap_err();
+    assert!(error.to_string().contains("keeps losing"), "{error}");
+}
+
 /// While an earlier delivery of a commit may still be carried out, the client repeats the same operation, and does not report any later
 /// failure as "not stored".
 #[tokio::test(flavor = "multi_thread")]

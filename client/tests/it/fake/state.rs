@@ -37,6 +37,8 @@ pub(crate) struct ClusterState {
     /// Failures with which to answer the next tasks of the leader queue, in place of performing them.
     pub(crate) failures: VecDeque<Failure>,
     pub(crate) commit_faults: VecDeque<CommitFault>,
+    /// A commit names at most this many missing chunks.
+    pub(crate) max_missing: Option<usize>,
     /// The next answer says that an earlier delivery was lost.
     pub(crate) in_doubt: bool,
     /// The next upload breaks off after this many chunks.
@@ -298,7 +300,8 @@ impl ClusterState {
         let missing: BTreeSet<Hash> =
             needed.into_iter().filter(|hash| !self.chunks.contains_key(hash)).collect();
         if !missing.is_empty() {
-            let hashes = Hash::join(&missing.into_iter().collect::<Vec<_>>());
+            let named = missing.into_iter().take(self.max_missing.unwrap_or(usize::MAX));
+            let hashes = Hash::join(&named.collect::<Vec<_>>());
             return Ok(outcome::Kind::Missing(v1::Missing { hashes }));
         }
         self.inline.remove(&commit.name);
