@@ -1,13 +1,17 @@
 //! Administrators and the audit log, as `gossamer admin` and `gossamer audit` have them. The cluster decides who may read the log.
 
+use std::collections::BTreeMap;
+
 use gossamer_actions::audit::Row;
 use gossamer_actions::health::Wording;
 use gossamer_actions::rights::{Departure, Remains, describe_demotion, describe_promotion, list_dependents};
+use gossamer_actions::text::name::shown;
 use gossamer_client::Client;
 use gossamer_client::administrators::Administrators;
+use gossamer_proto::link;
 use gossamer_proto::serving::sent::Sent;
 use gossamer_proto::transport::channel::Body;
-use gossamer_proto::v1::NotedChange;
+use gossamer_proto::v1::{NotedChange, command};
 use hyper::{Response, StatusCode};
 use serde::{Deserialize, Serialize};
 
@@ -50,11 +54,13 @@ struct Change {
 }
 
 impl Change {
-    fn of(noted: NotedChange, wording: &Wording) -> Change {
+    fn of(noted: NotedChange, wording: &Wording, links: &BTreeMap<String, String>) -> Change {
         let admitted = noted.node;
         let mut row = Row::of(noted);
         if admitted != 0 {
             row.object = wording.label(admitted);
+        } else if let Some(label) = links.get(&row.object) {
+            row.object.clone_from(label);
         }
         Change { number: row.number, unix_ms: row.unix_ms, text: row.text(), by: row.by }
     }
@@ -95,12 +101,23 @@ async fn list_changes(page: &Page, call: &Call, client: &Client) -> Result<Respo
     let wanted = call.query("name").trim().to_lowercase();
     let noted = client.noted_changes().await?;
     let wording = Wording::of(&page.description().await?);
+    let links = label_links(&noted);
     let older = noted.into_iter().filter(|noted| noted.number < before);
     let mut matching =
-        older.map(|noted| Change::of(noted, &wording)).filter(|change| change.mentions(&wanted));
+        older.map(|noted| Change::of(noted, &wording, &links)).filter(|change| change.mentions(&wanted));
     let changes: Vec<Change> = matching.by_ref().take(PAGE_CHANGES).collect();
     let next = matching.next().map(|change| change.number + 1);
     Ok(json(&AuditResponse { changes, next }))
+}
+
+/// What people call the links that were added in these changes, by the names of their keys.
+fn label_links(noted: &[NotedChange]) -> BTreeMap<String, String> {
+    let label = |noted: &NotedChange| {
+        let command::Kind::AddKey(add) = noted.command.as_ref()?.kind.as_ref()? else { return None };
+        let grant = link::id_of(&add.name).and_then(|_| add.grants.first())?;
+        Some((add.name.clone(), format!("link to {} ({})", shown(&grant.scope), add.name)))
+    };
+    noted.iter().filter_map(label).collect()
 }
 
 async fn add_administrator(

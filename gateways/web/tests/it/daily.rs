@@ -107,6 +107,8 @@ async fn an_empty_folder_at_the_top() {
     let anna = cluster.key("anna", &[("family/", Rights::READ)]).await.to_string();
     assert_eq!(list_top(&Browser::signed_in(cluster.pages[0], &anna).await).await, ["family/"]);
     let link = post(&owner, "links", json!({ "name": "family/" })).await.json();
+    let audit = owner.get("/api/audit?name=link-").await.json();
+    assert!(audit["changes"][0]["text"].as_str().unwrap().contains("link to family/"), "{audit}");
     for query in ["", "?zip=1"] {
         let address = format!("{}{query}", link["url"].as_str().unwrap());
         assert_eq!(Browser::new(cluster.pages[0]).get(&address).await.status, 200, "{query}");
