@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //! - [`codec`]: MQTT on the wire; `topic_tree`: finds the subscribers of a topic; `message`: what is published
-//! - `client`: a client's connection; `signal`: wakes its task
+//! - `accept`: takes a new connection through TLS and its limits; `client`: a client's connection; `signal`: wakes its task
 //! - `websocket`: clients at the port of the page; `refusals`: logs why clients are refused
 //! - `journal`: saves the state, and restores it
 //! - `state`: what the broker knows, and all its rules, as a value without tasks
@@ -20,6 +20,7 @@
 //! - That an acknowledged message is on a disk. If all machines lose power, the last two seconds are lost, and ten of retained messages
 //!   with QoS 0. What has to survive that belongs in a file.
 
+mod accept;
 pub mod account;
 mod client;
 pub mod cluster;
@@ -41,7 +42,6 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use bytes::BytesMut;
 use gossamer_mqtt_codec::topic;
 pub use gossamer_mqtt_codec::{self as codec, ID, LOST, OWN};
 use gossamer_proto::certificate::Certificate;
@@ -50,22 +50,21 @@ use gossamer_proto::limits::{CONNECT, TOPIC_CLIENTS, TOPIC_CLIENTS_OF_ONE};
 use gossamer_proto::rights::MEMBER;
 use gossamer_proto::serving::turns::Turns;
 use gossamer_proto::transport::channel::Expect;
-use gossamer_proto::transport::listener::{Accepted, Bound, ConnectionSlots, PendingSlot, PendingSlots};
+use gossamer_proto::transport::listener::{Accepted, Bound, ConnectionSlots, PendingSlots};
 use gossamer_proto::{Protocol, v1};
 use gossamer_world::World;
 use gossamer_world::alerts::{About, Alert};
 use parking_lot::{Mutex, MutexGuard};
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
+use self::accept::{receive, serve};
 use self::account::Account;
-use self::client::Origin;
 use self::cluster::Cluster;
 use self::journal::Journal;
-use self::refusals::{Identity, Refusals};
+use self::refusals::Refusals;
 use self::relays::supervisor::{self, Supervisor};
 use self::state::BrokerState;
 use self::websocket::WebSocketPort;
@@ -372,61 +371,6 @@ async fn follow_rights(context: &BrokerContext, cluster: &Arc<dyn Cluster>) {
     let mut rights = cluster.rights_changed();
     while rights.changed().await.is_ok() {
         context.state().recheck_rights(|by| cluster.grants(by));
-    }
-}
-
-/// Serves one client. It occupies a slot for pending clients until it has signed in.
-async fn receive(
-    context: Arc<BrokerContext>,
-    accepted: Accepted,
-    certificate: Option<Arc<Certificate>>,
-    mut slot: PendingSlot,
-) {
-    let from = accepted.from();
-    match certificate {
-        None => serve(context, accepted.into_stream(), from.into(), Some(slot), None).await,
-        Some(certificate) => {
-            let accepting = certificate.accept(from.ip(), accepted.into_stream());
-            match slot.hold(timeout(CONNECT_TIMEOUT, Box::pin(accepting))).await {
-                Some(Ok(Ok(stream))) => serve(context, stream, from.into(), Some(slot), None).await,
-                Some(Ok(Err(error))) => {
-                    // Monitors connect and say nothing.
-                    if error.kind() == std::io::ErrorKind::InvalidData {
-                        context.refusals.log(&Identity::unknown(from), &format!("TLS has failed: {error}"));
-                    }
-                }
-                Some(Err(_)) | None => {}
-            }
-        }
-    }
-}
-
-/// Serves a client. `known` says who it is if it gives no password.
-async fn serve<S>(
-    context: Arc<BrokerContext>,
-    mut stream: S,
-    origin: Origin,
-    slot: Option<PendingSlot>,
-    known: Option<Account>,
-) where
-    S: AsyncRead + AsyncWrite + Send + Unpin,
-{
-    let from = origin.addr;
-    let Some(_address_slot) = context.address_slots.take(from.ip()) else {
-        context.refusals.log(&Identity::unknown(from), "its address has too many connections");
-        let _ = timeout(CONNECT_TIMEOUT, client::refuse_for_quota(&mut stream)).await;
-        return;
-    };
-    let mut arrived = BytesMut::new();
-    let connecting =
-        timeout(CONNECT_TIMEOUT, client::connect(&context, origin, known, &mut stream, &mut arrived));
-    let connected = match slot {
-        Some(mut slot) => slot.hold(connecting).await,
-        None => Some(connecting.await),
-    };
-    if let Some(Ok(Some(client))) = connected {
-        tracing::debug!(%from, "an MQTT client has connected");
-        client::serve(client, stream, arrived).await;
     }
 }
 

@@ -15,9 +15,10 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 
 use self::stream::ByteStream;
+use crate::accept::serve;
 use crate::client::Origin;
 use crate::refusals::Identity;
-use crate::{Broker, CONNECT_TIMEOUT, serve};
+use crate::{Broker, CONNECT_TIMEOUT};
 
 /// Who is served over WebSockets.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
