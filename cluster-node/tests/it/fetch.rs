@@ -18,7 +18,7 @@ use gossamer_proto::v1::peer_server::PeerServer;
 use gossamer_world::World;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::data_port::{Port, chunk};
+use super::port::{Port, chunk};
 
 /// The id of the node that has the chunks.
 const HOLDER: u64 = 7;

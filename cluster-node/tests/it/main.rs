@@ -4,5 +4,6 @@
 
 mod data_port;
 mod fetch;
+mod port;
 mod raft;
 mod steal;
