@@ -23,8 +23,6 @@ mod progress;
 mod repair;
 #[cfg(test)]
 mod tests;
-#[cfg(test)]
-mod tests_of_disks;
 
 use std::path::PathBuf;
 use std::sync::Arc;

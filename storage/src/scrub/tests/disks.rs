@@ -11,11 +11,11 @@ use gossamer_world::memory::Memory;
 use gossamer_world::{Files, World};
 use tokio::time::{Instant, sleep};
 
-use super::tests::{Machine, Node, commit, found_cluster};
-use super::{POLL_INTERVAL, Scrub};
+use super::{Machine, Node, commit, found_cluster};
 use crate::collect;
 use crate::disks::{DiskFiles, Disks, Editor, own_dir};
 use crate::extents::{Config, Purpose};
+use crate::scrub::{POLL_INTERVAL, Scrub};
 
 const PATHS: [&str; 2] = ["/a", "/b"];
 const MIB: usize = 1 << 20;
