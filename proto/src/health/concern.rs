@@ -6,6 +6,7 @@ mod closing;
 mod encryption;
 mod far;
 mod level;
+mod members;
 mod partner;
 mod quota;
 mod safety;
@@ -16,16 +17,13 @@ mod spread;
 mod storage;
 mod trust;
 
-use std::collections::BTreeMap;
 use std::fmt;
 
-use gossamer_world::alerts::one_line;
 pub use level::cluster_level;
 pub(super) use service::reports_of_closed_port;
 pub(super) use storage::disk_fault;
 
-use super::{About, Safety, Severity, clocks, connected_reports, is_incomplete};
-use crate::report::disk::is_encrypted;
+use super::{About, Safety, Severity, connected_reports};
 use crate::report::machine_names::MachineNames;
 use crate::report::outage::{best_informed, replicas};
 use crate::v1::{Barred, Description, NodeReport, NodeState, SmbState};
@@ -173,7 +171,7 @@ impl<'a> ClusterState<'a> {
 pub(super) fn of_barred_nodes(description: &Description) -> Vec<Concern> {
     let Some(best) = best_informed(description) else { return Vec::new() };
     let state = ClusterState::of(description, best);
-    state.barred.iter().map(|report| barred_concern(report, &state.names)).collect()
+    state.barred.iter().map(|report| members::barred_concern(report, &state.names)).collect()
 }
 
 /// All other concerns, the most urgent first. `obstacles` are those that stop reads or writes.
@@ -185,12 +183,12 @@ pub(super) fn of_service(
     let alerts = service::alerts(description, &obstacles);
     let Some(best) = best_informed(description) else { return alerts };
     let state = ClusterState::of(description, best);
-    let mut concerns: Vec<Concern> = description.leaders_beside.iter().map(second_cluster).collect();
+    let mut concerns: Vec<Concern> = description.leaders_beside.iter().map(members::second_cluster).collect();
     concerns.extend(obstacles);
     concerns.extend(spread::unreadable(&state));
     concerns.extend(spread::arbiter_alone(&state));
     concerns.extend(partner::unpaired(&state));
-    concerns.extend(silent(description, &state));
+    concerns.extend(members::silent(description, &state));
     concerns.extend(storage::all(&state));
     concerns.extend(safety::degraded_arrays(&state));
     concerns.extend(spread::all(&state));
@@ -198,10 +196,10 @@ pub(super) fn of_service(
     concerns.extend(SmbState::of(description).into_iter().flat_map(|smb| shares::all(smb, &state)));
     concerns.extend(application::all(description));
     concerns.extend(service::closed_ports(description, &state.names));
-    concerns.extend(behind(&state));
+    concerns.extend(members::behind(&state));
     concerns.extend(trust::broken(&state, description.insecure));
-    concerns.extend(clocks_apart(description));
-    concerns.extend(versions(&state));
+    concerns.extend(members::clocks_apart(description));
+    concerns.extend(members::versions(&state));
     concerns.extend(level::waits(description, &state));
     concerns.extend(closing::all(&state));
     concerns.extend(backup::all(description, state.best));
@@ -211,7 +209,7 @@ pub(super) fn of_service(
     concerns.extend(trust::roots(state.best));
     concerns.extend(encryption::unconfirmed(&state));
     concerns.extend(alerts);
-    concerns.extend(spare(&state));
+    concerns.extend(members::spare(&state));
     concerns
 }
 
@@ -227,174 +225,6 @@ fn barred<'a>(description: &'a Description, members: &[u64]) -> Vec<&'a NodeRepo
         })
     };
     description.nodes.iter().filter(says_so).filter_map(|state| state.report.as_ref()).collect()
-}
-
-fn barred_concern(report: &NodeReport, names: &MachineNames) -> Concern {
-    let node = names.node(report.id);
-    match report.barred() {
-        Barred::Suspended => {
-            let what = format!("{node} has an older copy of its folder");
-            let next = match &report.barred_why[..] {
-                "" => "it does not vote, and will rejoin as a new node".to_owned(),
-                waiting_for => format!("it does not vote, and waits for {waiting_for}"),
-            };
-            Concern::warning(About::Node, what, next)
-        }
-        _ => {
-            let what = format!("{node} has files that this cluster lacks");
-            Concern::problem(About::Node, what, "run `gossamer rescue` there, then `gossamer up --new`")
-        }
-    }
-}
-
-/// The concern about a second cluster with the same token, which `leader` leads.
-fn second_cluster(leader: &NodeReport) -> Concern {
-    let (id, addr) = (leader.id, &leader.control_addr);
-    let name = if leader.host_name.is_empty() {
-        String::new()
-    } else {
-        format!(" ({})", one_line(&leader.host_name))
-    };
-    let queue_option =
-        leader.queue_servers.first().map_or(String::new(), |queue| format!(" (`--queue {queue}`)"));
-    let next = format!(
-        "one was recovered without the other, which node {id} at {addr}{name} leads. Choose one cluster. Download the files that only \
-         the other has{queue_option}, \
-         stop its machines, empty their data folders, and let them rejoin"
-    );
-    Concern::problem(About::Node, "two clusters answer to this token", next)
-}
-
-/// Members that are not heard.
-fn silent(description: &Description, state: &ClusterState<'_>) -> Vec<Concern> {
-    if state.silent.is_empty() {
-        return Vec::new();
-    }
-    if is_incomplete(description) {
-        let next = format!(
-            "{} may be running, but not connected to the queue server that was asked: try another with --queue ADDR, or run `gossamer \
-            doctor` to find what is blocked",
-            state.names.nodes(&state.silent)
-        );
-        return vec![Concern::warning(About::Node, INCOMPLETE, next).at_stage("silence", 0)];
-    }
-    let heard: BTreeMap<u64, &NodeState> =
-        description.nodes.iter().filter_map(|node| Some((node.report.as_ref()?.id, node))).collect();
-    let concern = |id: &u64| {
-        if let Some(report) = description.starting.iter().find(|report| report.node == *id) {
-            let (what, next) =
-                (format!("{} is still starting", state.names.node(*id)), report.progress.clone());
-            return Concern::new(About::Node, state.severity_of_losing(*id), what, next)
-                .at_stage(format!("silence/{id}"), 0);
-        }
-        let votes = state.best.voters.contains(id);
-        let start = match heard.get(id).and_then(|node| Some((node.report.as_ref()?, node.age_ms))) {
-            Some((report, age_ms)) => {
-                let unlock =
-                    if is_encrypted(report.encryption()) { ", and unlock its data folder" } else { "" };
-                format!(
-                    "was last seen {} ago at {}: start it again{unlock}",
-                    age(age_ms),
-                    report.control_addr
-                )
-            }
-            None => "has not been seen since the queue server started: start it if it is stopped".to_owned(),
-        };
-        let kind = if votes { "voter" } else { "replica" };
-        let next = format!("this {kind} {start}{}", if_gone(*id, votes, state));
-        let what = format!("{} does not respond", state.names.node(*id));
-        Concern::new(About::Node, state.severity_of_losing(*id), what, next)
-            .at_stage(format!("silence/{id}"), 0)
-    };
-    state.silent.iter().map(concern).collect()
-}
-
-/// What to do if a silent machine never comes back, provided that this is possible now and loses nothing.
-fn if_gone(id: u64, votes: bool, state: &ClusterState<'_>) -> String {
-    if !state.has_leader {
-        return String::new();
-    }
-    if state.live.iter().any(|report| report.missing_chunks > 0) {
-        return "; it may have the only copy of what is missing".to_owned();
-    }
-    if state.best.spread.as_ref().is_some_and(|spread| {
-        spread.unheard_shards > 0 || (1..=state.silent.len()).contains(&(spread.copies as usize))
-    }) {
-        return "; the unreachable nodes may have the only copies of some files".to_owned();
-    }
-    match votes && !state.has_spare() {
-        // Removing the node now would leave fewer voters, of which fewer may fail.
-        true => {
-            format!(
-                "; if it is permanently lost, run `gossamer up` on a new machine, then `gossamer node remove {id}`"
-            )
-        }
-        false => format!("; if it is permanently lost, run `gossamer node remove {id}`"),
-    }
-}
-
-fn behind(ClusterState { live, names, .. }: &ClusterState<'_>) -> Vec<Concern> {
-    let newest = live.iter().map(|report| report.last_log_index).max().unwrap_or(0);
-    let lag = |report: &NodeReport| newest.saturating_sub(report.applied_index);
-    let late = live.iter().filter(|report| lag(report) > MAX_LAG_ENTRIES);
-    late.map(|report| {
-        let next =
-            format!("by {} log entries: it is catching up, or its disk or network is slow", lag(report));
-        Concern::warning(About::Node, format!("{} is behind", names.node(report.id)), next)
-    })
-    .collect()
-}
-
-fn clocks_apart(description: &Description) -> Option<Concern> {
-    let drifts = clocks::list_wrong(&clocks::of_nodes(description));
-    let describe = |drifts: &[clocks::Drift]| {
-        let worst = &drifts[0];
-        let next = format!(
-            "{} is {}, so {}: run `timedatectl set-ntp true` there",
-            worst.whose,
-            worst.distance(),
-            worst.harm()
-        );
-        Concern::warning(About::Clock, "clocks are apart", next)
-    };
-    let part = |(at, drift): (usize, &clocks::Drift)| {
-        let what = format!("clocks are apart, on {}", drift.whose);
-        Concern { what, ..describe(&drifts[at..]) }
-    };
-    let identity = Identity::Parts(drifts.iter().enumerate().map(part).collect());
-    (!drifts.is_empty()).then(|| Concern { identity, ..describe(&drifts) })
-}
-
-fn versions(ClusterState { live, names, .. }: &ClusterState<'_>) -> Option<Concern> {
-    let mut of_version: BTreeMap<&str, Vec<u64>> = BTreeMap::new();
-    live.iter().for_each(|report| of_version.entry(&report.version).or_default().push(report.id));
-    if of_version.len() < 2 {
-        return None;
-    }
-    let list: Vec<String> =
-        of_version.iter().map(|(version, ids)| format!("{version} on {}", names.nodes(ids))).collect();
-    let next = format!("{}: upgrade all machines to the newest version, one at a time", list.join(", "));
-    Some(Concern::warning(About::Version, "versions differ", next))
-}
-
-/// Too few voters for any of them to fail.
-fn spare(state: &ClusterState<'_>) -> Option<Concern> {
-    let (best, votes) = (state.best, state.best.voters.len());
-    // Without a leader no node can join, and a silent node is more urgent.
-    if votes >= 3 || !state.has_leader || !state.silent.is_empty() {
-        return None;
-    }
-    let next = match votes + state.replicas.len() {
-        // A single machine has the safety line instead.
-        1 => return None,
-        2 => "three machines can tolerate one failure: run `gossamer up` on one more",
-        _ if best.voter_target >= 3 => {
-            "three voters can tolerate one failure: the other nodes will vote once they have caught up"
-        }
-        _ => "three voters can tolerate one failure: run `gossamer config set voters 3`",
-    };
-    let votes = if votes == 1 { "1 node votes" } else { "2 nodes vote" };
-    Some(Concern::warning(About::Spare, votes, next))
 }
 
 /// A duration in words, rounded down to the largest unit that fits twice.

@@ -1,5 +1,7 @@
 //! Concerns about far replicas. All are warnings, because nothing at home depends on one.
 
+use gossamer_world::alerts::one_line;
+
 use super::storage::disk_fault;
 use super::{Concern, age};
 use crate::health::About;
@@ -57,7 +59,7 @@ fn list_faults(report: &NodeReport, name: &str) -> Vec<Concern> {
     }
     for alert in &report.alerts {
         let about = About::ALL.iter().find(|about| about.name() == alert.about);
-        let (what, next) = (super::one_line(&alert.what), super::one_line(&alert.next));
+        let (what, next) = (one_line(&alert.what), one_line(&alert.next));
         faults.push(Concern::warning(*about.unwrap_or(&About::Node), format!("{what}, on {name}"), next));
     }
     faults
