@@ -161,7 +161,7 @@ pub(crate) enum Command {
         disable_help_subcommand = true,
         after_help = "Examples:\n  gossamer uploads ls\n  gossamer uploads rm films/\n\n\
         The web UI, upload links and S3 clients send files in parts, which count towards quotas until the upload is completed or \
-        discarded, or for a week. An interrupted `gossamer put` is not listed, because it counts towards none; run it again to resume."
+        discarded, or for a week. An interrupted `gossamer put` is not listed and uses no quota; run it again to resume."
     )]
     Uploads(super::UploadsAction),
     #[command(flatten)]
@@ -182,7 +182,7 @@ pub(crate) enum Command {
         override_usage = "gossamer link [OPTIONS] NAME\n       gossamer link ls\n       gossamer link rm LINK...",
         after_help = "Examples:\n  gossamer link docs/offer.pdf\n  gossamer link photos/rome/ --for 30d --password\n  \
         gossamer link photos/wedding/ --upload --max-size 50GiB\n\n\
-        Prints the link and, on a terminal, a QR code. Revoking a person's key also revokes their links."
+        Prints the link and, on a terminal, a QR code. Revoking a key also revokes the links that it has created."
     )]
     Link(Link),
     /// Print file changes as they happen
@@ -243,7 +243,7 @@ pub(crate) enum Command {
         after_help = "Examples:\n  gossamer alert add phone https://ntfy.sh/a-long-secret-topic\n  gossamer alert test\n  \
         gossamer alert mute backup usb\n\n\
         Alerts report the warnings of `gossamer status`. One is sent when a warning has lasted a minute, daily while it lasts, and \
-        when it is resolved, even if the cluster has no leader. These commands require the token."
+        when it is resolved, even if the cluster has no leader. These commands require the token or an administrator."
     )]
     Alert(super::AlertAction),
     /// List the nodes
@@ -276,7 +276,7 @@ pub(crate) enum Command {
         another node has an intact copy."
     )]
     Verify(Verify),
-    /// Recover after permanently losing most voting machines
+    /// Continue after losing most voters, or the first of two machines
     #[command(
         after_help = "Examples:\n  gossamer recover                          (shows the remaining machines)\n  \
         gossamer recover --lost 1,2               (asks first)\n  gossamer recover --lost 10.1.0.1,10.1.0.2\n\n\
@@ -353,7 +353,7 @@ pub(crate) enum Command {
         disable_help_subcommand = true,
         after_help = "Examples:\n  gossamer config\n  gossamer config get voters\n  gossamer config set voters 3\n  \
         gossamer config set replace-after 90s\n\n\
-        `voters` is the number of voting nodes: 1, 3, 5 or 7. `replace-after` is how long a voter may be unreachable before \
+        `voters` is the maximum number of voting nodes: 1, 3, 5 or 7. `replace-after` is how long a voter may be unreachable before \
         another node replaces it. Settings are stored in the cluster and apply to every node."
     )]
     Config(Config),
@@ -385,7 +385,7 @@ pub(crate) struct Mounts {
     /// Stop the application in this folder cleanly, and start it on a machine that waits for it
     #[arg(long = "move", value_name = "FOLDER/", conflicts_with = "end")]
     pub(crate) moved: Option<String>,
-    /// With --move: that machine, or the ID of its mount; default: the only one
+    /// With --move: the machine to move to, or the ID of its mount; default: the only standby
     #[arg(long, value_name = "MACHINE", requires = "moved")]
     pub(crate) to: Option<String>,
     /// With --move: do not ask

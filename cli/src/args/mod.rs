@@ -103,7 +103,7 @@ const FIRST_STEP: &str = match cfg!(feature = "servers") {
 #[derive(Parser, Debug)]
 #[command(name = "gossamer", version, about, disable_help_subcommand = true, max_term_width = 80)]
 #[command(after_help = format!("{FIRST_STEP}\n\
-Exit codes: 0 success, 1 failure, 2 usage error, 3 not found, 4 condition not met, 5 no cluster or no quorum, \
+Exit codes: 0 success, 1 failure, 2 usage error, 3 not found, 4 condition not met, 5 no cluster or no majority, \
 6 refused, 7 history expired, 130 Ctrl-C, 143 SIGTERM."))]
 pub(crate) struct Arguments {
     #[command(flatten)]

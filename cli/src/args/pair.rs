@@ -53,10 +53,10 @@ pub(crate) struct Pair {
     /// With --restore: the version that --trash lists with this ID, instead of the latest
     #[arg(long, value_name = "ID", requires = "restore", conflicts_with_all = ["mode", "pause", "resume", "trash"])]
     pub(crate) id: Option<String>,
-    /// Apply the pending deletions
+    /// Apply the pending deletions, or send the old files that were held back
     #[arg(short, long, conflicts_with_all = ["refetch", "service", "status", "end"])]
     pub(crate) yes: bool,
-    /// Restore the files whose deletion is pending
+    /// Discard the changes that were held back, and restore those files
     #[arg(long, conflicts_with_all = ["service", "status", "end"])]
     pub(crate) refetch: bool,
     /// From now on, skip files that match this pattern (repeatable), e.g. '*.tmp' or target/

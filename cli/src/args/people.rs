@@ -141,11 +141,11 @@ pub(crate) enum GroupAction {
         /// Its first members
         #[arg(value_name = "NAME", value_parser = parse_key_name)]
         members: Vec<String>,
-        /// Let everybody join who has this group at the OpenID Connect provider
+        /// Take the members from this group of the OpenID Connect provider
         #[arg(long, value_name = "VALUE", value_parser = NonEmptyStringValueParser::new())]
         claim: Option<String>,
     },
-    /// Let everybody join who has a group at the OpenID Connect provider
+    /// Take the members from a group of the OpenID Connect provider
     #[command(after_help = "Example:\n  gossamer group map staff office-staff\n\n\
         Members who sign in at the provider leave, and join again when it next confirms them with this value.")]
     Map {
@@ -207,7 +207,7 @@ pub(crate) enum AdminAction {
     /// List the administrators
     #[command(after_help = "Example:\n  gossamer admin ls")]
     Ls,
-    /// Leave an administrator only the rights that were granted
+    /// Remove an administrator, who keeps the account and its granted rights
     #[command(after_help = "Example:\n  gossamer admin rm anna\n\n\
         Exit code 4 means that the person keeps rights that they gave themselves, or has set up something that may still let somebody in.")]
     Rm {

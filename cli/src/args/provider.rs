@@ -36,7 +36,7 @@ pub(crate) struct SetProvider {
     /// File with the client secret; omit it for a public client
     #[arg(long, value_name = "FILE")]
     pub(crate) secret_file: Option<PathBuf>,
-    /// Where people open the web UI; default: as in invitations
+    /// URL of the web UI; default: the one in invitations
     #[arg(long, value_name = "URL")]
     pub(crate) page: Option<String>,
     /// The claim that lists a person's groups

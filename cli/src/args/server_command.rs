@@ -87,7 +87,8 @@ pub(crate) enum ServerCommand {
         The first machine prints a join command for the others. After pasting a token, press Enter and Ctrl-D. Given a token, `up` \
         only joins and never creates a cluster. \
         The machines find each other by broadcast; across routers, set --queue ADDR.\n\
-        Ports: TCP 4068 (queue server), 4069 (web UI, metrics), 4070 (S3), 4168 and 4169 (node), 8883 (MQTT); \
+        Ports: TCP 4068 (queue server), 4069 (web UI, metrics), 4070 (S3), 4168 and 4169 (node), 8883 (MQTT), \
+        445 (with --smb); \
         UDP 5353 (name), 8888 (discovery)."
     )]
     Up(Box<Up>),
@@ -126,11 +127,11 @@ pub(crate) enum ServerCommand {
         after_help = "Example:\n  gossamer queue --cluster lab --dir /var/lib/gossamer/queue-server"
     )]
     Queue(Queue),
-    /// Run a storage node, or remove one
+    /// Run a storage node, or drain or remove one
     #[command(
         disable_help_subcommand = true,
         args_conflicts_with_subcommands = true,
-        override_usage = "gossamer node [OPTIONS]\n       gossamer node remove NAME|ID",
+        override_usage = "gossamer node [OPTIONS]\n       gossamer node drain NAME|ID\n       gossamer node remove NAME|ID",
         after_help = "Examples:\n  gossamer node --queue 127.0.0.1:4068 --dir /srv/gossamer\n  gossamer node remove 5\n\n\
         Without a subcommand, runs a node."
     )]

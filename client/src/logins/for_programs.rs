@@ -121,13 +121,13 @@ impl Client {
         let read = ReadLogins { reveals_passwords: true, name: name.to_owned(), ..ReadLogins::default() };
         let list: LoginList =
             self.query("read the passwords for programs", task::Kind::ReadLogins(read)).await?;
-        let [usable, suspended] = [list.keys, list.suspended].map(|keys| {
+        let collect = |keys: Vec<KeyLogins>| {
             let mut passwords: Vec<_> =
                 keys.into_iter().filter_map(|key| find(key, protocol, token)).collect();
             passwords.sort_unstable_by(|one, other| one.name.cmp(&other.name));
             passwords
-        });
-        Ok(ProgramPasswords { usable, suspended })
+        };
+        Ok(ProgramPasswords { usable: collect(list.keys), suspended: collect(list.suspended) })
     }
 }
 
