@@ -9,7 +9,7 @@ pub(crate) struct Memory {
     pub(crate) ahead_bytes: u64,
     /// All drafts. It exceeds a batch of staged chunks.
     pub(crate) dirty_bytes: u64,
-    /// Names. While a listing is being read, they may take several times as much.
+    /// Names, apart from [large folders](crate::names::budget) that are in use.
     pub(crate) name_bytes: usize,
 }
 

@@ -24,6 +24,7 @@ use crate::drops::DropTable;
 use crate::error::errno_of;
 use crate::kernel::pages::Pages;
 use crate::locks::{HeldLease, Table};
+use crate::names::budget::NameBudget;
 use crate::names::cache::Cache;
 use crate::names::key_watch::KeyWatch;
 use crate::names::list::Listing;
@@ -69,6 +70,7 @@ pub(crate) struct State {
     pub(crate) snapshots: Option<KnownSnapshots>,
 
     pub(crate) cache: Cache,
+    pub(crate) budget: NameBudget,
     pub(crate) times: Times,
     pub(crate) tops: Tops,
     /// When the newest request was sent whose changes the cache has.

@@ -7,6 +7,7 @@ use tokio::task::JoinSet;
 
 use crate::content::reserve::Reserver;
 use crate::content::saves::Finisher;
+use crate::names::budget::trim_names;
 use crate::names::find::Freshness;
 use crate::state::FileSystem;
 use crate::{Access, drops};
@@ -24,7 +25,7 @@ pub(crate) fn start(fs: &Arc<FileSystem>) -> JoinSet<()> {
     tasks.spawn(repeat(fs.clone(), async |fs| {
         // Calls report the errors.
         let _ = fs.catch_up(Freshness::Recent).await;
-        fs.state().trim(fs.volume.extras(), fs.config.memory().name_bytes);
+        trim_names(&fs);
     }));
     tasks.spawn(repeat(fs.clone(), async |fs| fs.start_commits(MAX_DRAFT_AGE)));
     tasks.spawn(repeat(fs.clone(), async |fs| Finisher(&fs).start_settled()));

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use gossamer_client::mount::{File, Lookup, MetadataCache, MountError};
+use gossamer_client::mount::{File, Lookup, MountError};
 use rustix::io::{Errno, Result};
 use tokio::time::Instant;
 
@@ -24,8 +24,6 @@ use crate::state::{FileSystem, StablePaths, State};
 
 /// How long the mount trusts its cache, and how long the kernel trusts the mount's answers.
 pub(crate) const CACHE_TIME: Duration = Duration::from_secs(1);
-/// While a listing is being read, names may take so many times their memory.
-const LISTING_FACTOR: usize = 4;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Freshness {
@@ -177,6 +175,7 @@ impl FileSystem {
         self.refresh_if_open(&paths, id).await;
         let mut state = self.state();
         state.enter(id, &entry, Place::Stored);
+        state.budget.note_use();
         if let Some(reopening) = state.reopening.get_mut(&thread) {
             reopening.found = file.map(|file| (id, file));
         }
@@ -333,15 +332,9 @@ impl State {
         true
     }
 
-    /// Bounds the memory for names.
-    pub(crate) fn trim(&mut self, extras: &MetadataCache, max_bytes: usize) {
+    /// Forgets repeated opens that did not come, and the tops that have no node.
+    pub(super) fn forget_unused(&mut self) {
         self.reopening.retain(|_, reopening| reopening.is_recent());
         self.tops.retain(|path| self.by_path.contains_key(path));
-        let bytes = self.cache.bytes + extras.memory_bytes() + self.times.stamps.bytes();
-        if bytes > if self.is_listing() { LISTING_FACTOR * max_bytes } else { max_bytes } {
-            self.cache.clear();
-            extras.clear();
-            self.times.stamps.forget_unused();
-        }
     }
 }

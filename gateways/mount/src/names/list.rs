@@ -6,6 +6,7 @@ use gossamer_client::mount::Entry;
 use rustix::io::{Errno, Result};
 use tokio::time::Instant;
 
+use super::budget::{Fetch, make_room_for_listing};
 use super::covered::{self, CoveredFiles};
 use super::find::{Detail, Freshness};
 use super::hard_links::LinkNotes;
@@ -52,6 +53,7 @@ impl FileSystem {
         position: u64,
     ) -> Result<Listing> {
         self.state().listed = Some(Instant::now());
+        self.state().budget.note_use();
         let known = self.state().listings.get(&handle).cloned();
         let freshness = match known {
             Some(listing) if position > 0 => return Ok(listing),
@@ -93,18 +95,21 @@ impl FileSystem {
         let _paths = self.paths.read().await;
         self.validate(freshness).await?;
         let path = self.with_node(id, |node| node.path.clone())?;
-        let (cached, at) = {
+        let cached = {
             let state = self.state();
-            (
-                state.cache.list(&path).filter(|all| !XattrReader(self).wants_new_listing(&state, all)),
-                state.cache.cursor().ok_or(Errno::IO)?,
-            )
+            state.cache.list(&path).filter(|all| !XattrReader(self).wants_new_listing(&state, all))
         };
         let mut covered = Vec::new();
         let entries = match cached {
             Some(entries) => entries,
             None => {
+                if make_room_for_listing(self) {
+                    // The empty cache refuses answers that may be older than this mount's last write.
+                    self.pull().await?;
+                }
+                let at = self.state().cache.cursor().ok_or(Errno::IO)?;
                 let (folder, mut links) = (path::folder(&path), Vec::new());
+                let fetch = Fetch::begin(&self.state(), self.volume.extras());
                 let mut entries = Box::pin(self.volume.list_with_links(&folder, &mut links))
                     .await
                     .map_err(errno_of(&path))?;
@@ -115,6 +120,7 @@ impl FileSystem {
                     state.cache.add_listing(at, &path, &entries);
                 }
                 LinkNotes(links).apply(&mut state);
+                fetch.end(&mut state, self.volume.extras());
                 entries
             }
         };

@@ -4,7 +4,9 @@
 //! [`hard_links`] gives a file several names, and the [`link_table`] knows them. [`covered`] shows names whose place is taken.
 //! [`key_watch`] drops the cache when rights change. [`rename`] moves nodes, and [`displace`] handles the one that loses its name.
 //! [`follow_up`] brings this mount's own changes into the cache, and [`intent`] decides whether that may answer a lookup.
+//! [`budget`] bounds the memory of the cache.
 
+pub(crate) mod budget;
 pub(crate) mod cache;
 pub(crate) mod change;
 mod covered;
