@@ -1,22 +1,26 @@
 //! sled, rewritten into a new folder once its file is mostly empty (ADR 78). sled reuses space, but gives back only the end of its file.
 //!
 //! The rows are copied and compared a part at a time, and writes go to both trees meanwhile. Then the copy takes the name of the folder.
-//! Obsolete rows are left behind, which is much quicker than removing them.
+//! Obsolete rows are left behind, which is much quicker than removing them. A rewrite also ends a [`cleaning`] that would never finish.
 //!
 //! # Invariants
 //! - After a kill, the next start finds one complete tree, and removes the other.
 //! - A copy that fails is given up, and nothing else is affected.
+
+mod cleaning;
 
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use gossamer_records::limits::CATALOGUE_SEGMENT_BYTES;
 use parking_lot::{Mutex, RwLock};
 
+use self::cleaning::{CleaningTime, MIN_ENDLESS_BLOAT};
 use super::backend::{Backend, BackendError, Batch, after};
 use super::sled_backend::SledBackend;
 
@@ -52,9 +56,11 @@ pub(super) struct ShrinkingSled {
 struct Rewrite {
     copy: Option<NewTree>,
     /// The bloat after the last attempt. The next one waits until it has doubled, so that one that does not help is not repeated.
+    /// Endless cleaning has a wait of its own.
     last_bloat: u64,
     /// The largest size of the rows during this attempt. Its bloat is relative to that: rows removed meanwhile may already be in the copy.
     peak_row_bytes: u64,
+    cleaning: CleaningTime,
 }
 
 struct NewTree {
@@ -96,6 +102,22 @@ impl ShrinkingSled {
 
     fn file_bytes(&self) -> u64 {
         fs::metadata(self.dir.join(SLED_FILE)).map_or(0, |file| file.len())
+    }
+
+    /// The time since sled has last modified its file.
+    fn file_age(&self) -> Duration {
+        let modified = fs::metadata(self.dir.join(SLED_FILE)).and_then(|file| file.modified());
+        modified.ok().and_then(|time| time.elapsed().ok()).unwrap_or(Duration::MAX)
+    }
+
+    fn needs_rewrite(&self, rewrite: &Rewrite, row_bytes: u64) -> bool {
+        let file_bytes = self.file_bytes();
+        let min_bloat = if rewrite.cleaning.is_endless(file_bytes) {
+            MIN_ENDLESS_BLOAT
+        } else {
+            BLOAT_FACTOR.max(2 * rewrite.last_bloat)
+        };
+        file_bytes > SMALL_FILE_BYTES && self.bloat(row_bytes) >= min_bloat
     }
 
     /// How many times as large as its rows the file is.
@@ -187,7 +209,10 @@ impl Backend for ShrinkingSled {
         if let Some(Err(error)) = rewrite.copy.as_ref().map(|copy| copy.tree.write(batch.clone())) {
             self.give_up(&mut rewrite, &error);
         }
-        self.with_tree(|tree| tree.write(batch))
+        rewrite.cleaning.note_pause(Instant::now(), self.file_age());
+        let written = self.with_tree(|tree| tree.write(batch));
+        rewrite.cleaning.note_write(Instant::now());
+        written
     }
 
     fn scan(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Vec<(Bytes, Bytes)>, BackendError> {
@@ -211,10 +236,8 @@ impl Backend for ShrinkingSled {
         }
         let room_bytes = BLOAT_FACTOR * (row_bytes + SLACK_BYTES);
         if rewrite.copy.is_none() {
-            if self.file_bytes() <= SMALL_FILE_BYTES
-                || self.bloat(row_bytes) < BLOAT_FACTOR.max(2 * rewrite.last_bloat)
-                || free_bytes < 2 * room_bytes
-            {
+            rewrite.cleaning.note_pause(Instant::now(), self.file_age());
+            if !self.needs_rewrite(&rewrite, row_bytes) || free_bytes < 2 * room_bytes {
                 return Ok(false);
             }
             rewrite.peak_row_bytes = 0;
@@ -232,6 +255,8 @@ impl Backend for ShrinkingSled {
             Err(error) => self.give_up(&mut rewrite, &error),
         }
         rewrite.last_bloat = self.bloat(rewrite.peak_row_bytes);
+        let bloat = rewrite.last_bloat;
+        rewrite.cleaning.note_rewrite(bloat);
         Ok(true)
     }
 

@@ -27,6 +27,22 @@ fn a_small_file_stays() {
     assert!(store.shrink(0, u64::MAX, &[]).unwrap());
 }
 
+#[test]
+fn endless_cleaning_rewrites_a_half_free_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = ShrinkingSled::open(&folder.path().join("rows")).unwrap();
+    let row = |key: u16| (Bytes::copy_from_slice(&key.to_be_bytes()), Some(vec![7; ROW_BYTES].into()));
+    store.write((0..800).map(row).collect()).unwrap();
+    let file_bytes = store.file_bytes();
+    let mut rewrite = Rewrite::default();
+    assert!(!store.needs_rewrite(&rewrite, file_bytes / 3));
+    let began = Instant::now();
+    rewrite.cleaning.note_write(began);
+    rewrite.cleaning.note_pause(began + Duration::from_secs(600), Duration::ZERO);
+    assert!(store.needs_rewrite(&rewrite, file_bytes / 3));
+    assert!(!store.needs_rewrite(&rewrite, file_bytes), "a copy would be no smaller");
+}
+
 /// Rows are written and removed on both sides of the copy's position. A first attempt is cut short between the two renames.
 #[test]
 fn rewritten_during_writes() {
