@@ -29,7 +29,7 @@ impl v1::Command {
 
     fn own_names(&self) -> impl Iterator<Item = &str> {
         let (name, other) = match &self.kind {
-            Some(Kind::Put(put)) => (Some(&put.name), None),
+            Some(Kind::Put(put)) => (Some(&put.name), put.carried_name()),
             Some(Kind::Commit(commit)) => (Some(&commit.name), None),
             Some(Kind::Remove(remove)) => (Some(&remove.name), None),
             Some(Kind::CopyFile(copy)) => (Some(&copy.from), Some(&copy.to).filter(|to| **to != copy.from)),

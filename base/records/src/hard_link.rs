@@ -2,6 +2,7 @@
 //!
 //! Nodes apply log entries by these definitions. So once they are released, they change only with a [`level`](crate::level).
 
+use crate::name::{self, internal};
 use crate::v1;
 
 /// Maximum number of names of one file. One log entry changes them all.
@@ -40,6 +41,32 @@ impl LinkId {
     pub fn family(self) -> impl Iterator<Item = LinkId> {
         (0..1 << MEMBER_BITS).map(move |member: u64| LinkId(self.origin().0 | member))
     }
+}
+
+impl v1::PutSmall {
+    /// Returns the further name in its folder that this put asks for (ADR 172). Only a new file with an inode and a time of its own can have one, because
+    /// its names have to agree on both.
+    pub fn carried_name(&self) -> Option<&String> {
+        let revision = self.revision.as_deref().filter(|revision| !revision.hard_link.is_empty())?;
+        let is_new_file = revision.kind() == v1::RevisionKind::New
+            && !name::is_folder(&self.name)
+            && !internal::is_internal(&self.name);
+        let has_identity = self.attributes.is_some() && revision.posix.is_some_and(|posix| posix.inode != 0);
+        let to = &revision.hard_link;
+        let is_sibling = *to != self.name && find_folder(to) == find_folder(&self.name);
+        (is_new_file && has_identity && is_sibling).then_some(to)
+    }
+
+    /// Returns the link that gives the file its [further name](v1::PutSmall::carried_name).
+    pub fn carried_link(&self) -> Option<v1::HardLink> {
+        let to = self.carried_name()?.clone();
+        let inode = self.revision.as_ref()?.posix?.inode;
+        Some(v1::HardLink { from: self.name.clone(), inode, to, replaces: 0 })
+    }
+}
+
+fn find_folder(name: &str) -> Option<&str> {
+    name.rsplit_once('/').map(|(folder, _)| folder)
 }
 
 /// Whether a file of this size may have so many names.

@@ -146,7 +146,9 @@ fn is_plain_change(change: &v1::Command) -> bool {
         _ => return false,
     };
     change.operation.is_none()
-        && revision.as_ref().is_none_or(|revision| revision.kind() == RevisionKind::New)
+        && revision
+            .as_ref()
+            .is_none_or(|revision| revision.kind() == RevisionKind::New && revision.hard_link.is_empty())
 }
 
 fn check_folder(rules: &name::Rules, condition: &v1::FolderCondition) -> Result<(), Invalid> {

@@ -44,6 +44,7 @@ impl Detached {
             session: None,
             marks: Marks::default(),
             accessed: base.access_time(),
+            hard_link: None,
             is_reserved: false,
         };
         Box::pin(writer.write(&mut base.clone(), &edit)).await.map(drop)

@@ -1,8 +1,9 @@
 //! Files with several names (ADR 91).
 
 use gossamer_proto::hard_link::LinkId;
-use gossamer_proto::name;
+use gossamer_proto::limits::INLINE_BYTES;
 use gossamer_proto::v1::{self, mount_change::Kind, task};
+use gossamer_proto::{level, name};
 
 use super::{Inode, MountError, NameChanger, Session};
 use crate::Client;
@@ -45,6 +46,17 @@ impl HardLinks<'_> {
     /// Gives the file `from` a further name for a mount, if it has this inode. [`MountError::TooLarge`] means that it has too many.
     pub async fn add_in(session: &Session, from: &str, inode: Inode, to: &str) -> Result<u64, MountError> {
         Ok(NameChanger { session, since: None }.link(from, inode, to).await?.version)
+    }
+
+    /// Whether the request that creates a file of this size can carry a further name.
+    pub fn can_carry(&self, size: u64) -> bool {
+        self.0.level() >= level::CARRIED_LINKS && size <= INLINE_BYTES as u64
+    }
+
+    /// Makes the next [`Session::create`] ask for a further name in the same folder. The file is created even if that is refused, so only a lookup tells.
+    pub fn carry_in(mut session: Session, to: Option<&str>) -> Session {
+        session.hard_link = to.map(Into::into);
+        session
     }
 
     /// Gives a file a further name, outside any mount.

@@ -56,6 +56,8 @@ pub struct Session {
     pub(super) marks: Marks,
     /// The access time that its writes store.
     pub(super) accessed: Option<Modified>,
+    /// The further name that the small files which it creates ask for.
+    pub(super) hard_link: Option<Arc<str>>,
     /// Whether the room for its writes is reserved.
     pub(super) is_reserved: bool,
     id: SessionId,
@@ -151,6 +153,7 @@ impl Volume {
             volume: self.clone(),
             marks: Marks::default(),
             accessed: None,
+            hard_link: None,
             is_reserved: false,
             id,
             renewal,

@@ -65,6 +65,7 @@ impl Session {
             session: Some(self.id()),
             marks: self.marks,
             accessed: self.accessed,
+            hard_link: self.hard_link.as_deref(),
             is_reserved: self.is_reserved,
         }
     }
@@ -77,6 +78,7 @@ pub(super) struct Writer<'a> {
     pub(super) session: Option<SessionId>,
     pub(super) marks: Marks,
     pub(super) accessed: Option<Modified>,
+    pub(super) hard_link: Option<&'a str>,
     pub(super) is_reserved: bool,
 }
 
@@ -175,6 +177,7 @@ impl<'a> Writer<'a> {
             save: self.marks.written.into(),
             replaced_save: self.marks.replaced.into(),
             timing: self.marks.timing.into(),
+            hard_link: self.hard_link.unwrap_or_default().to_owned(),
             ..Default::default()
         };
         Put {

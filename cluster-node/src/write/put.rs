@@ -33,6 +33,9 @@ pub(super) async fn put(context: &WriteContext, task: v1::Put, term: u64) -> Res
 /// Checks name, metadata and content.
 pub(super) fn check(put: &v1::PutSmall) -> Result<(), Stop> {
     name::check_content(&put.name, put.data.len()).map_err(|error| answer::invalid(error.to_string()))?;
+    if let Some(link) = put.revision.as_ref().map(|it| &it.hard_link).filter(|link| !link.is_empty()) {
+        name::check_entry(link).map_err(|error| answer::invalid(error.to_string()))?;
+    }
     answer::check_object(&put.object)?;
     if put.data.len() > INLINE_BYTES {
         let why =

@@ -166,6 +166,9 @@ pub const UPLOAD_TREES: u32 = 5;
 /// The first level at which there are [transactions](crate::transaction).
 pub const TRANSACTIONS: u32 = 5;
 
+/// The first level at which the put of a new file can carry a hard link (ADR 172).
+pub const CARRIED_LINKS: u32 = 5;
+
 /// The first level at which a new cluster has thirty days of undo, which give way on filling disks (ADR 139).
 pub const LONG_UNDO: u32 = 5;
 

@@ -281,6 +281,8 @@ pub const LEVELS: &[Level] = &[
             ("FormerTable", &[1, 2, 3]),
             // The hash trees of uploads.
             ("Commit", &[740]),
+            // New files with a hard link.
+            ("Revision", &[750]),
             // Partners.
             ("Command", &[400]),
             ("Commit", &[400]),

@@ -8,7 +8,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use gossamer_client::mount::{File, Marks, MountError, Reserving};
+use gossamer_client::mount::{File, HardLinks, Marks, MountError, Reserving};
+use rustix::fs::FileType;
 use rustix::io::{Errno, Result};
 use tokio::time::Instant;
 
@@ -84,7 +85,7 @@ impl FileSystem {
     }
 
     /// Must not be dropped.
-    pub(super) async fn commit_in(&self, _turn: &Turn, id: NodeId) -> Result<()> {
+    pub(crate) async fn commit_in(&self, _turn: &Turn, id: NodeId) -> Result<()> {
         loop {
             let stored = self.stored.notified();
             match self.with_node(id, |node| node.draft.as_ref().map(|_| node.staging)) {
@@ -128,6 +129,8 @@ impl FileSystem {
 
     async fn try_store(&self, id: NodeId) -> Result<()> {
         let _paths = self.paths.read().await;
+        let link = self.with_node(id, |node| node.draft.as_mut()?.hard_link.take())?;
+        let link = &link.and_then(|name| self.full(&name, FileType::RegularFile).ok());
         let (evictions, path, base, edit, marks, accessed) = {
             let mut state = self.state();
             let evictions = state.evictions;
@@ -154,7 +157,7 @@ impl FileSystem {
             let session = Reserving(&session).for_writes().with_marks(marks).with_access_time(accessed);
             let written = match base {
                 Some(base) => session.write(base, edit).await,
-                None => session.create(path, edit).await,
+                None => HardLinks::carry_in(session, link.as_deref()).create(path, edit).await,
             };
             // Too large attributes have the same error number, but no wait helps them.
             match written {

@@ -10,6 +10,7 @@ use tokio::time::Instant;
 
 use super::account::Hold;
 use super::overlay::Overlay;
+use crate::names::change::Name;
 use crate::node::{Node, NodeId, Place, now};
 use crate::state::State;
 
@@ -37,6 +38,8 @@ pub(crate) struct Draft {
     pub(super) hold: Option<Hold>,
     /// Whether a commit has found the disks full all the same. It is then kept, and tried again.
     pub(super) awaits_space: bool,
+    /// A further name of a new file, which the next attempt to store it asks for.
+    pub(crate) hard_link: Option<Name>,
 }
 
 /// Reads never change it.

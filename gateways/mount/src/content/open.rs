@@ -16,6 +16,7 @@ use crate::Access;
 use crate::drops::content::DropContent;
 use crate::locks::LockOwner;
 use crate::names::find::{CACHE_TIME, Detail, Freshness};
+use crate::names::new_file::NewFile;
 use crate::names::path;
 use crate::node::{NodeId, Place};
 use crate::state::{FileSystem, State};
@@ -164,6 +165,8 @@ impl FileSystem {
             self.discard(file.clone());
             node.place = Place::Removed;
             state.take_draft(id);
+        } else if matches!(node.place, Place::Delayed) {
+            NewFile { fs: self, id }.store_soon();
         } else if node.draft.is_some() {
             self.start_commit(id);
         }

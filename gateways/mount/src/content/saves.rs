@@ -96,7 +96,7 @@ impl Saves {
     }
 
     /// Ends the saves of all handles of a file.
-    pub(super) fn note_sync(&mut self, id: NodeId) {
+    pub(crate) fn note_sync(&mut self, id: NodeId) {
         if let Some(save) = self.running.get_mut(&id) {
             save.presumed_closed = None;
             save.end(|_| true, &mut self.due);

@@ -12,6 +12,7 @@ use tokio::time::Instant;
 
 use super::displace::Displacement;
 use super::follow_up::FollowUp;
+use super::new_file::{Carried, NewFile};
 use super::rename::Rename;
 use super::versions::Versions;
 use super::{path, snapshots};
@@ -233,8 +234,11 @@ impl FileSystem {
         if let Some((from, to)) = DropNames(self).find_move(&from, &to)? {
             return self.detach(async move |fs| DropNames(&fs).rename(&from, &to).await).result().await;
         }
-        self.settle().await?;
         let rename = Rename { from, to, replace, evictions };
+        if NewFile::store_renamed(self, &rename).await? == Carried::Yes {
+            return Ok(());
+        }
+        self.settle().await?;
         let moving = self.detach(async move |fs| fs.in_folder(rename.to.parent, || rename.run(&fs)).await);
         moving.result().await
     }

@@ -14,6 +14,7 @@ use rustix::io::{Errno, Result};
 use super::change::Name;
 use super::find::{Detail, Freshness};
 use super::follow_up::FollowUp;
+use super::new_file::{Carried, NewFile};
 use crate::content::attributes::Attributes;
 use crate::error::errno_of;
 use crate::node::NodeId;
@@ -31,6 +32,9 @@ impl Linker<'_> {
             return Err(Errno::XDEV);
         }
         let linking = self.0.detach(async move |fs| {
+            if (NewFile { fs: &fs, id }).store_with_link(&to).await? == Carried::Yes {
+                return Ok(());
+            }
             fs.commit(id).await?;
             let linker = Linker(&fs);
             fs.in_folder(to.parent, || linker.add_name(evictions, id, &to)).await

@@ -4,7 +4,7 @@
 //! [`hard_links`] gives a file several names, and the [`link_table`] knows them. [`covered`] shows names whose place is taken.
 //! [`key_watch`] drops the cache when rights change. [`rename`] moves nodes, and [`displace`] handles the one that loses its name.
 //! [`follow_up`] brings this mount's own changes into the cache, and [`intent`] decides whether that may answer a lookup.
-//! [`budget`] bounds the memory of the cache.
+//! [`budget`] bounds the memory of the cache. [`new_file`] stores a delayed file together with its link or rename.
 
 pub(crate) mod budget;
 pub(crate) mod cache;
@@ -20,6 +20,7 @@ pub(crate) mod key_watch;
 mod link_table;
 pub(crate) mod list;
 mod moved;
+pub(crate) mod new_file;
 pub(crate) mod path;
 mod rename;
 mod snapshots;

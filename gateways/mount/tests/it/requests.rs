@@ -1,4 +1,4 @@
-//! Counts the requests that the node answers for the calls of a shared mount.
+//! Counts the requests that the node answers for the calls of a mount.
 //!
 //! The stand-in has no cache of names, so each name in a call is looked up, which is one read. The test's names lie at the top of the mount.
 
@@ -7,6 +7,7 @@ use std::time::SystemTime;
 use gossamer_client::Bytes;
 use gossamer_in_process::Machine;
 use gossamer_mount::stand_in::StandIn;
+use gossamer_mount::{Access, Config};
 use gossamer_proto::limits::BEAT;
 use rustix::io::Result;
 
@@ -28,11 +29,12 @@ struct Counter {
 }
 
 impl Counter {
-    fn start() -> Counter {
+    fn start(access: Access) -> Counter {
         let machine = start_machine();
         let put = machine.client.put_bytes("counted/first", Bytes::new(), Default::default());
         machine.waiter.wait(put).unwrap();
-        let mount = machine.waiter.wait(StandIn::start(&machine.client, configure("counted/"))).unwrap();
+        let config = Config { access, ..configure("counted/") };
+        let mount = machine.waiter.wait(StandIn::start(&machine.client, config)).unwrap();
         machine.waiter.wait(mount.list("")).unwrap();
         Counter { mount, machine }
     }
@@ -69,7 +71,7 @@ async fn write_new_file(mount: &StandIn, path: &str) -> Result<()> {
 
 #[test]
 fn a_change_of_a_name_takes_one_request() {
-    let counter = Counter::start();
+    let counter = Counter::start(Access::Shared);
     let created = counter.count(async |mount, number| write_new_file(mount, &format!("new-{number}")).await);
     assert_eq!(created, Requests { reads: 1, writes: 2 });
 
@@ -94,7 +96,7 @@ fn a_change_of_a_name_takes_one_request() {
 
 #[test]
 fn stat_asks_only_for_names_that_the_cache_lacks() {
-    let counter = Counter::start();
+    let counter = Counter::start(Access::Shared);
     let client = &counter.machine.client;
     let found = counter.count(async |mount, number| {
         let name = format!("counted/file-{number}");
@@ -109,4 +111,35 @@ fn stat_asks_only_for_names_that_the_cache_lacks() {
         Ok(())
     });
     assert_eq!(found_again, Requests { reads: 0, writes: 0 });
+}
+
+/// No file is released, so that no timer decides.
+#[test]
+fn a_new_file_travels_with_its_link_or_rename() {
+    let counter = Counter::start(Access::Exclusive);
+    let client = &counter.machine.client;
+    let read = async |name: String| Some(client.get_bytes(&format!("counted/{name}"), 100).await.ok()?.1);
+    let content = Some(Bytes::from_static(b"content"));
+    let linked = counter.count(async |mount, number| {
+        let file = mount.create(&format!("new-{number}")).await?;
+        mount.write(&file, 0, Bytes::from_static(b"content")).await?;
+        mount.close_duplicate(&file).await?;
+        mount.make_hard_link(&format!("new-{number}"), &format!("link-{number}")).await?;
+        assert_eq!(read(format!("new-{number}")).await, content);
+        assert_eq!(read(format!("link-{number}")).await, content);
+        assert_eq!(mount.count_names(&format!("link-{number}")).await?.1, 2);
+        Ok(())
+    });
+    let renamed = counter.count(async |mount, number| {
+        let file = mount.create(&format!("temporary-{number}")).await?;
+        mount.write(&file, 0, Bytes::from_static(b"content")).await?;
+        mount.close_duplicate(&file).await?;
+        mount.rename(&format!("temporary-{number}"), &format!("renamed-{number}")).await?;
+        assert_eq!(read(format!("temporary-{number}")).await, None);
+        assert_eq!(read(format!("renamed-{number}")).await, content);
+        let object = client.object(&format!("counted/renamed-{number}"), false).await.unwrap();
+        assert!(!object.into_record().is_unfinished());
+        Ok(())
+    });
+    assert_eq!([linked.writes, renamed.writes], [1, 1]);
 }

@@ -3,6 +3,7 @@
 use gossamer_records::v1::{self, command::Kind};
 
 use super::draft::Draft;
+use super::hard_links::add::SECOND_ORDINAL_BIT;
 use super::hard_links::spread::Spread;
 use super::quota::{self, Charge};
 use super::receipt::{self, Verdict};
@@ -42,8 +43,25 @@ pub(super) fn apply(
         Some(Kind::Transaction(transaction)) => transaction::apply(draft, context, transaction, verified)?,
         _ => judge_and_execute(draft, context, command, verified)?,
     };
+    if let Some(Kind::Put(put)) = &command.kind
+        && let Some(link) = put.carried_link().filter(|_| outcome.has_changed_file())
+    {
+        add_carried_link(draft, context, link)?;
+    }
     remember(draft, operation, &outcome);
     Ok(outcome)
+}
+
+/// Executes the link like a command of its own. If it is refused, the put stays, and the client finds out by a lookup.
+fn add_carried_link(
+    draft: &mut Draft<'_>,
+    context: CommandContext,
+    link: v1::HardLink,
+) -> Result<(), BackendError> {
+    let change = v1::MountChange { kind: Some(v1::mount_change::Kind::HardLink(link)) };
+    let command = v1::Command { operation: None, kind: Some(Kind::Mount(change)) };
+    let context = CommandContext { ordinal: context.ordinal | SECOND_ORDINAL_BIT, ..context };
+    judge_and_execute(draft, context, &command, true).map(drop)
 }
 
 /// Executes the command of a client, or one change of its transaction, unless rights, a move or a mount forbid it.

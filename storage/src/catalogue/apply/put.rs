@@ -1,6 +1,7 @@
 //! `PutSmall`: adds a folder, or a file or patch whose bytes are in the command. By now they are in the extents, or noted as missing.
 
 use bytes::Bytes;
+use gossamer_records::hard_link::LinkId;
 use gossamer_records::{name, v1};
 
 use super::draft::Draft;
@@ -34,6 +35,8 @@ pub(super) fn apply(
         by: draft.name_of(context.by),
         object: put.object.clone(),
         lock: put.lock,
+        // With the id from the start, the link need not write this name a second time in one entry.
+        link_id: put.carried_name().map_or(0, |_| LinkId::new(context.at.index, context.ordinal).0),
         ..Default::default()
     };
     let applied = match put.revision.as_deref() {

@@ -42,7 +42,9 @@ pub(super) fn write(
     if !revision.tree.is_empty() {
         record.tree = SizedChunk::of(&revision.tree).appended_to(&[]);
     }
-    record.link_id = old.filter(|_| revision.kind() != RevisionKind::New).map_or(0, |old| old.link_id);
+    if let Some(old) = old.filter(|_| revision.kind() != RevisionKind::New) {
+        record.link_id = old.link_id;
+    }
     match (revision.kind(), old) {
         (RevisionKind::New, _) => {}
         // The folder has had no record so far.

@@ -13,8 +13,8 @@ use crate::catalogue::apply::{CommandContext, overwrite, quota, references, save
 use crate::catalogue::rows::hard_link;
 use crate::kv::backend::BackendError;
 
-/// Tells the record of the first name from that of the second, which the same command writes.
-const SOURCE_ORDINAL_BIT: u32 = 1 << 30;
+/// Tells apart the records of the two names that one command writes.
+pub(in super::super) const SECOND_ORDINAL_BIT: u32 = 1 << 30;
 
 pub(in super::super) fn apply(
     draft: &mut Draft<'_>,
@@ -55,7 +55,7 @@ pub(in super::super) fn apply(
     let attributes = Some(source.attributes_for_copy());
     let version = context.at.index;
     if source.link_id == 0 {
-        let ordinal = context.ordinal | SOURCE_ORDINAL_BIT;
+        let ordinal = context.ordinal | SECOND_ORDINAL_BIT;
         let marked = v1::FileRecord {
             version,
             ordinal,

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gossamer_records::hard_link::{LinkId, MAX_LINKED_BYTES, MAX_NAMES, look_alike};
+use gossamer_records::level;
 use gossamer_records::mount::{REGULAR, inode};
 use gossamer_records::v1::{MountRefusal, RevisionKind, mount_change::Kind as Mount};
 use prost::Message;
@@ -293,4 +294,41 @@ fn an_exclusive_folder_covers_all_names_of_its_files() {
     assert_eq!(reason(store.send(MEMBER, 2, 6, rewrite(&store, "try/out", "2"))), MountRefusal::Leased);
     assert!(store.send(MEMBER, 1, 7, rewrite(&store, "try/in/a", "2")).has_changed_file());
     assert_eq!(check(&store), [["try/in/a", "try/out"]]);
+}
+
+/// A refused link leaves the new file, and a carried one makes the same file as a link of its own.
+#[test]
+fn a_new_file_carries_a_link() {
+    let mut store =
+        Store::raised(v1::Raise { level: level::CARRIED_LINKS, members: Vec::new(), founding: true });
+    let writer = store.add_key("writer", "try/g", Rights::READ | Rights::WRITE);
+    store.put("try/taken", "before");
+    let create = |store: &mut Store, by: u64, name: &str, to: &str| {
+        let posix = v1::Posix { inode: store.index(), mode: REGULAR | 0o644, ..Default::default() };
+        let revision = v1::Revision { posix: Some(posix), hard_link: to.into(), ..Default::default() };
+        let new = v1::PutSmall {
+            attributes: Some(v1::Attributes::default()),
+            revision: Some(Box::new(v1::Revision { kind: RevisionKind::New.into(), ..revision })),
+            ..put(name, name.as_bytes())
+        };
+        assert!(store.apply(by, Kind::Put(new)).has_changed_file(), "{name}");
+    };
+    create(&mut store, MEMBER, "try/a", "try/b");
+    assert_eq!([store.record("try/a").version, store.record("try/b").version], [store.index(); 2]);
+    create(&mut store, MEMBER, "try/c", "try/taken");
+    create(&mut store, MEMBER, "try/d", "other/d");
+    create(&mut store, MEMBER, "try/e", "try/e");
+    create(&mut store, MEMBER, "try/f", "try/folder/");
+    create(&mut store, writer, "try/g", "try/h");
+    assert_eq!(check(&store), [["try/a", "try/b"]]);
+    assert_eq!(store.record("try/taken").size, 6);
+
+    let changed = rewrite(&store, "try/b", "changed");
+    assert!(store.apply(MEMBER, changed).has_changed_file());
+    assert_eq!(store.record("try/a").size, 7);
+    store.apply(MEMBER, remove("try/a"));
+    assert!(check(&store).is_empty());
+    store.check_references();
+    let backend: Arc<dyn Backend> = Arc::new(Memory::default());
+    replay(&store, &backend);
 }
