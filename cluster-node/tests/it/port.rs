@@ -59,7 +59,8 @@ impl Port {
 
     /// Opens a port that trusts `server`, and the channels of a client that uses `client`.
     pub(super) async fn between(server: &Trust, client: Trust) -> Self {
-        let (world, dir) = (World::real(), tempfile::tempdir().unwrap());
+        let world = World::real();
+        let dir = tempfile::tempdir().unwrap();
         let settings = extents::Config { extent_bytes: 64 << 20, reserve_bytes: 0, after_crash: false };
         let rows = Arc::new(Memory::default());
         let chunks = Chunks::open(&world, dir.path(), rows.clone(), settings).unwrap();
@@ -68,7 +69,8 @@ impl Port {
         let catalogue = Arc::new(catalogue);
         let bound = Bound::bind(&world, "127.0.0.1:0".parse().unwrap(), server).await.unwrap();
         let bound = bound.with_guests(Guests::default());
-        let (addr, channels) = (bound.addr().to_string(), Channels::new(&world, client));
+        let addr = bound.addr().to_string();
+        let channels = Channels::new(&world, client);
         let tickets = Arc::new(Tickets::new(&world));
         let (sender, view) = watch::channel(View { id: 1, voters: vec![1], ..View::default() });
         let shutdown = CancellationToken::new();

@@ -115,7 +115,9 @@ impl Row {
             let scopes = key.grants.iter().filter(|(_, rights)| rights.has(needed));
             scopes.map(|(scope, _)| shown(scope).to_owned()).collect()
         };
-        let (read, write, own) = (with(Rights::READ), with(Rights::WRITE), with(Rights::OWN));
+        let read = with(Rights::READ);
+        let write = with(Rights::WRITE);
+        let own = with(Rights::OWN);
         Row {
             read,
             write,

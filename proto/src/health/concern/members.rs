@@ -30,7 +30,8 @@ pub(super) fn barred_concern(report: &NodeReport, names: &MachineNames) -> Conce
 
 /// The concern about a second cluster with the same token, which `leader` leads.
 pub(super) fn second_cluster(leader: &NodeReport) -> Concern {
-    let (id, addr) = (leader.id, &leader.control_addr);
+    let id = leader.id;
+    let addr = &leader.control_addr;
     let name = if leader.host_name.is_empty() {
         String::new()
     } else {

@@ -67,7 +67,8 @@ impl App {
 
     /// Sends the head of a `PUT`, and waits until the server has judged it.
     pub(super) async fn begin_put(&self, path: &str, headers: &str) -> TcpStream {
-        let (at, authorization) = (self.browser.at, &self.authorization);
+        let at = self.browser.at;
+        let authorization = &self.authorization;
         let mut stream = TcpStream::connect(at).await.unwrap();
         let usual = format!(
             "host: {at}\r\nauthorization: {authorization}\r\nexpect: 100-continue\r\nconnection: close"
