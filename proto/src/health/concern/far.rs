@@ -59,7 +59,8 @@ fn list_faults(report: &NodeReport, name: &str) -> Vec<Concern> {
     }
     for alert in &report.alerts {
         let about = About::ALL.iter().find(|about| about.name() == alert.about);
-        let (what, next) = (one_line(&alert.what), one_line(&alert.next));
+        let what = one_line(&alert.what);
+        let next = one_line(&alert.next);
         faults.push(Concern::warning(*about.unwrap_or(&About::Node), format!("{what}, on {name}"), next));
     }
     faults
